@@ -8,6 +8,7 @@ import { constants } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
 import { promisify } from 'node:util'
 import type { CsvRows, ExportColumn, ExportType } from '../engine/interface/table-reader.ts'
+import { identifier, literal } from '../engine/tables/duckdb-quoting.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
 import type { DuckDbConnection } from './duckdb.ts'
 
@@ -15,9 +16,6 @@ import type { DuckDbConnection } from './duckdb.ts'
 const ROW_BYTES_MAX = 2 << 20
 /** Rows must fit into the buffer twice. */
 const ROW_SHARE = 2
-
-const text = (value: string): string => `'${value.replaceAll("'", "''")}'`
-const name = (value: string): string => `"${value.replaceAll('"', '""')}"`
 
 /** The type that a column has in CSV. */
 const csvType = (type: ExportType): string => (type === 'BLOB' || type === 'TIMESTAMP' ? 'VARCHAR' : type)
@@ -27,7 +25,7 @@ function selected({ name: column, type }: ExportColumn, i: number): string {
   // MySQL's dates can have a month or a day 0, which Parquet's cannot.
   const converted =
     type === 'BLOB' ? `unhex(${value})` : type === 'TIMESTAMP' ? `TRY_CAST(${value} AS TIMESTAMP)` : value
-  return `${converted} AS ${name(column)}`
+  return `${converted} AS ${identifier(column)}`
 }
 
 /** @param from the path of a CSV file @param rowBytesMax the longest row */
@@ -46,8 +44,8 @@ export function copyStatement(columns: readonly ExportColumn[], from: string, to
     `buffer_size = ${Math.max(16 * ROW_BYTES_MAX, ROW_SHARE * rowBytesMax)}`,
     `columns = {${types}}`,
   ]
-  const rows = `SELECT ${columns.map(selected).join(', ')} FROM read_csv(${text(from)}, ${options.join(', ')})`
-  return `COPY (${rows}) TO ${text(to)} (FORMAT parquet, COMPRESSION gzip)`
+  const rows = `SELECT ${columns.map(selected).join(', ')} FROM read_csv(${literal(from)}, ${options.join(', ')})`
+  return `COPY (${rows}) TO ${literal(to)} (FORMAT parquet, COMPRESSION gzip)`
 }
 
 const ignore = (): void => {}

@@ -1,8 +1,9 @@
 /** `borealis dsql`: creates, scales, restores and deletes DSQL clusters, and connects to them. */
 import type { DSQL } from '@aws-sdk/client-dsql'
-import { quoteLiteral, UNAPPLIED_TABLE } from '../../dsql/interface/sql-text.ts'
+import { UNAPPLIED_TABLE } from '../../dsql/interface/sql-text.ts'
 import { ADMIN_ROLE, LIMITS } from '../../dsql/rules/limits.ts'
 import { DEFAULT_ENGINE } from '../../engine/engines.ts'
+import { literal } from '../../engine/postgres/sql/quoting.ts'
 import type { Home } from '../../host/home/home.ts'
 import { ENGINE_MAJOR, PROCESSORS_MAX, PROCESSORS_MIN, PROCESSORS_TAG } from '../../records/clusters/dsql-records.ts'
 import { CLUSTER_NAME_RULE, isClusterName } from '../../records/names/cluster-name.ts'
@@ -160,7 +161,7 @@ async function unapplied(home: Home, { positionals: [typed] }: Input['unapplied'
     print('-- there are no unapplied commits')
     return 0
   }
-  const query = `SELECT sql FROM ${UNAPPLIED_TABLE} WHERE journal = ${quoteLiteral(journal.volume)} ORDER BY position`
+  const query = `SELECT sql FROM ${UNAPPLIED_TABLE} WHERE journal = ${literal(journal.volume)} ORDER BY position`
   return runPsql(home, typed, endpoint, ADMIN_ROLE, ['--no-psqlrc', '--no-align', '--tuples-only', '--command', query])
 }
 

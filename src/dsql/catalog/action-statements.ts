@@ -1,5 +1,6 @@
 /** The statements with which a client repeats an action that a restored cluster has not applied. */
-import { quoteLiteral, quoteName, setLocally } from '../interface/sql-text.ts'
+import { identifier, literal } from '../../engine/postgres/sql/quoting.ts'
+import { setLocally } from '../interface/sql-text.ts'
 import type { CatalogAction, SessionState } from './actions.ts'
 
 /** The settings that change what DDL means, as far as a client may `SET` them. */
@@ -11,7 +12,7 @@ const CREATE_INDEX = new RegExp(`^${GAP}CREATE${GAP}(?:UNIQUE${GAP})?INDEX`, 'i'
 
 /** The line break ends a comment at the end of the statement. */
 const inSession = ({ role, settings }: SessionState, sql: string): string[] => [
-  `SET LOCAL ROLE ${quoteName(role)}`,
+  `SET LOCAL ROLE ${identifier(role)}`,
   setLocally(settings, SETTINGS),
   sql.includes('--') ? `${sql}\n` : sql,
 ]
@@ -20,7 +21,7 @@ const inSession = ({ role, settings }: SessionState, sql: string): string[] => [
 const takeValues = (sequence: string, count: number): string =>
   `SELECT setval(seqrelid, greatest(seqmin, least(seqmax,
     nextval(seqrelid) + (greatest(${count}, seqcache) - 1) * seqincrement::numeric))::bigint)
-  FROM pg_sequence WHERE seqrelid = to_regclass(${quoteLiteral(sequence)})`
+  FROM pg_sequence WHERE seqrelid = to_regclass(${literal(sequence)})`
 
 export function actionStatements(action: CatalogAction): readonly string[] {
   switch (action.kind) {
@@ -30,16 +31,16 @@ export function actionStatements(action: CatalogAction): readonly string[] {
       return inSession(action.session, action.sql.replace(CREATE_INDEX, '$& ASYNC'))
     case 'validate-constraint': {
       const { session, relation, constraint } = action
-      return inSession(session, `ALTER TABLE ASYNC ${relation} VALIDATE CONSTRAINT ${quoteName(constraint)}`)
+      return inSession(session, `ALTER TABLE ASYNC ${relation} VALIDATE CONSTRAINT ${identifier(constraint)}`)
     }
     case 'map-role': {
-      const [role, arn] = [quoteName(action.role), `'${action.arn.replaceAll("'", "''")}'`]
+      const [role, arn] = [identifier(action.role), literal(action.arn)]
       return inSession(action.session, `AWS IAM ${action.isGrant ? `GRANT ${role} TO` : `REVOKE ${role} FROM`} ${arn}`)
     }
     case 'take-values':
       return [takeValues(action.sequence, action.count)]
     case 'set-value':
-      return [`SELECT setval(${quoteLiteral(action.sequence)}, ${quoteLiteral(action.value)}, ${action.isCalled})`]
+      return [`SELECT setval(${literal(action.sequence)}, ${literal(action.value)}, ${action.isCalled})`]
     // Processors run the submitted jobs by themselves.
     case 'run-job':
       return []

@@ -1,5 +1,6 @@
 /** The SQL that makes a new base a DSQL database, and that upgrades the catalog of an existing server. */
 import { join } from 'node:path'
+import { literal } from '../../engine/postgres/sql/quoting.ts'
 import { readSql, type SqlValue } from '../../system/files/sql-file.ts'
 import { DECODED_BYTES_MAX } from '../processor/pgoutput.ts'
 import { DSQL_ERRORS } from '../rules/errors.ts'
@@ -36,7 +37,6 @@ const FIXED_SETTINGS = {
   transform_null_equals: 'off',
 }
 
-const literal = (text: string): string => `'${text.replaceAll("'", "''")}'`
 const constant = (text: string): SqlValue => ({ sql: literal(text) })
 
 const FOLDER = join(import.meta.dirname, 'sql')

@@ -2,6 +2,7 @@
 
 import { randomUUID } from 'node:crypto'
 import { setTimeout as pause } from 'node:timers/promises'
+import { literal } from '../../engine/postgres/sql/quoting.ts'
 import { BackendError } from '../../engine/postgres/wire/errors.ts'
 import type { Additions, DecodedTransaction, SqlConnection } from '../interface/catalog-hooks.ts'
 import { DsqlError } from '../interface/dsql-error.ts'
@@ -112,7 +113,7 @@ export class CommitPath {
     const rollback = async (): Promise<void> => {
       for (let tries = 1; ; tries++) {
         try {
-          return void (await maintenance.query(`ROLLBACK PREPARED '${id.replaceAll("'", "''")}'`))
+          return void (await maintenance.query(`ROLLBACK PREPARED ${literal(id)}`))
         } catch (error) {
           if (!(error instanceof BackendError && NOT_READY.includes(error.code)) || tries === NOT_READY_TRIES.count)
             throw error

@@ -1,7 +1,9 @@
 /** An entry as a transaction in SQL, for a client of the cluster. */
+
+import { literal } from '../../engine/postgres/sql/quoting.ts'
 import type { CatalogHooks } from '../interface/catalog-hooks.ts'
 import type { Entry } from '../interface/entry.ts'
-import { quoteLiteral, setLocally } from '../interface/sql-text.ts'
+import { setLocally } from '../interface/sql-text.ts'
 import type { Statement } from './backend-connection.ts'
 import { decodeBody } from './entry-body.ts'
 import { CONNECTION_SETTINGS } from './postgres-settings.ts'
@@ -14,7 +16,7 @@ const PARAMETER = /"[^"]*"|\$(\d+)/g
 
 const withValues = ({ sql, parameters }: Statement): string =>
   sql.replace(PARAMETER, (match, number?: string) =>
-    number === undefined ? match : quoteLiteral(parameters[Number(number) - 1] ?? null),
+    number === undefined ? match : literal(parameters[Number(number) - 1] ?? null),
   )
 
 function statementsOf({ body }: Entry, catalog: CatalogHooks): readonly string[] {

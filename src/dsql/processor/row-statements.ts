@@ -1,5 +1,5 @@
 /** The statements that repeat the changes of a table. Their text depends only on table and columns, so they stay prepared. */
-import { quoteName as quoted } from '../interface/sql-text.ts'
+import { identifier } from '../../engine/postgres/sql/quoting.ts'
 import type { Statement } from './backend-connection.ts'
 import type { TableChanges } from './entry-body.ts'
 
@@ -23,8 +23,8 @@ function removeStatement(table: string, columns: readonly string[], compared: re
 
 /** @param ignoresDuplicates for clusters whose check of conflicts is switched off */
 export function rowStatements(changed: TableChanges, ignoresDuplicates: boolean): RowStatement[] {
-  const table = `${quoted(changed.schema)}.${quoted(changed.name)}`
-  const columns = changed.columns.map(quoted)
+  const table = `${identifier(changed.schema)}.${identifier(changed.name)}`
+  const columns = changed.columns.map(identifier)
   const where = changed.key.map((column, i) => `${columns[column]} = $${i + 1}`).join(' AND ')
   const values =
     columns.length === 0

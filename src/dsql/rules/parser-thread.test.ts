@@ -7,7 +7,14 @@ import { it } from 'node:test'
 import { loadParser, parseText } from './parse-text.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
-const NEEDED = ['package.json', 'src/dsql', 'src/system', 'node_modules/libpg-query', 'node_modules/@pgsql']
+const NEEDED = [
+  'package.json',
+  'src/dsql',
+  'src/engine/postgres/sql',
+  'src/system',
+  'node_modules/libpg-query',
+  'node_modules/@pgsql',
+]
 
 it('starts parser threads without the installation once one was preloaded', async () => {
   using copy = mkdtempDisposableSync(join(tmpdir(), 'borealis-parser-'))

@@ -1,5 +1,6 @@
 /** Reads the syntax trees of libpg-query, in which a node is an object with one key, its type. */
 import type { DefElem, Node, RangeVar } from 'libpg-query'
+import { identifier } from '../../engine/postgres/sql/quoting.ts'
 
 export type NodeType = Node extends infer Each ? (Each extends unknown ? keyof Each : never) : never
 type Body<Type extends NodeType> = Extract<Node, Record<Type, unknown>>[Type]
@@ -36,7 +37,7 @@ export const namesOf = (nodes: readonly Node[] | undefined): string[] =>
 
 /** Returns the name of a relation as SQL, with the parts that the statement has. */
 export const relationName = ({ catalogname, schemaname, relname }: RangeVar = {}): string =>
-  [catalogname, schemaname, relname].flatMap((part) => (part ? `"${part.replaceAll('"', '""')}"` : [])).join('.')
+  [catalogname, schemaname, relname].flatMap((part) => (part ? identifier(part) : [])).join('.')
 
 /** Returns the name of an object that may be built in: without a schema, or in `pg_catalog`. */
 export function builtInName(nodes: readonly Node[] | undefined): string | undefined {

@@ -3,7 +3,7 @@
  * with a new one, which gets the parameters that the client has set.
  */
 
-import { escapeLiteral } from 'pg'
+import { literal } from '../../engine/postgres/sql/quoting.ts'
 import { BackendError } from '../../engine/postgres/wire/errors.ts'
 import type { TextRow } from '../interface/transaction.ts'
 import { isClientEncoding, isSessionParameter } from '../rules/dialect.ts'
@@ -93,7 +93,7 @@ export class SessionBackend {
 }
 
 const setStatement = (setting: TextRow): string =>
-  `SELECT pg_catalog.set_config(${setting.map((text) => escapeLiteral(text ?? '')).join(', ')}, false)`
+  `SELECT pg_catalog.set_config(${setting.map((text) => literal(text ?? '')).join(', ')}, false)`
 
 /** Checks that the server reads statements as the endpoint does. A function can set any parameter. @throws SqlStateError */
 export function checkParameters({ parameters }: Backend): void {

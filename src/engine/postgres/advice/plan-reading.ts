@@ -1,6 +1,7 @@
 /** Reads the output of `EXPLAIN (VERBOSE, FORMAT JSON)`. Its conditions contain data, which must not get into any result. Pure. */
 import { comparisonOf } from '../../advice/index-candidates.ts'
 import type { ColumnUse, StatementPlan } from '../../interface/database-advisor.ts'
+import { identifier } from '../sql/quoting.ts'
 
 export interface PlanNode {
   readonly 'Node Type': string
@@ -26,7 +27,6 @@ const QUALIFIED = {
 const AS_TEXT = new RegExp(String.raw`\((${NAME}\.${NAME})\)::text`, 'g')
 const CALL = new RegExp(String.raw`(${NAME})\(`, 'g')
 
-export const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`
 const unquoted = (name: string): string => (name.startsWith('"') ? name.slice(1, -1).replaceAll('""', '"') : name)
 
 const withoutStrings = (expression: string): string =>
@@ -45,14 +45,14 @@ export function readPlan(root: PlanNode): StatementPlan {
   // A scan of another index that filters its rows may still read most of the table.
   const scans = nodes.filter((node) => node['Relation Name'] && (node['Node Type'] === 'Seq Scan' || node.Filter))
   const tables = new Map(
-    scans.map((node) => [node.Alias, `${quoted(node.Schema ?? '')}.${quoted(node['Relation Name'] ?? '')}`]),
+    scans.map((node) => [node.Alias, `${identifier(node.Schema ?? '')}.${identifier(node['Relation Name'] ?? '')}`]),
   )
   const usesIn = (expression: string, kindOf: (before: string, after: string) => ColumnUse['kind'] | undefined) => {
     const text = withoutStrings(expression).replaceAll(AS_TEXT, '$1')
     return [...text.matchAll(COLUMN)].flatMap(({ 0: whole, 1: alias = '', 2: column = '', index }): ColumnUse[] => {
       const table = tables.get(unquoted(alias))
       const kind = kindOf(text.slice(0, index), text.slice(index + whole.length))
-      return table === undefined || kind === undefined ? [] : [{ table, column: quoted(unquoted(column)), kind }]
+      return table === undefined || kind === undefined ? [] : [{ table, column: identifier(unquoted(column)), kind }]
     })
   }
   const uses = nodes.flatMap((node) => [

@@ -17,8 +17,9 @@ import {
   type TrialSession,
 } from '../../interface/database-advisor.ts'
 import { EngineError } from '../../interface/engine-error.ts'
+import { identifier } from '../sql/quoting.ts'
 import { type Query, withSession } from '../sql/session.ts'
-import { calledFunctions, type PlanNode, quoted, readPlan } from './plan-reading.ts'
+import { calledFunctions, type PlanNode, readPlan } from './plan-reading.ts'
 import { ISOLATE, trialFailure } from './trial-isolation.ts'
 
 /** The values of the statement must reach neither the log nor the file of `pg_stat_statements`. */
@@ -93,11 +94,11 @@ class PostgresTrial implements TrialSession {
 async function prepareLogin(query: Query, { user, database }: Execution): Promise<string> {
   const found = await query('SELECT 1 FROM pg_roles WHERE rolname = $1 AND NOT rolsuper', [user])
   if (found.length === 0) refuse('its user does not exist on the clone')
-  const [role, password] = [quoted(user), `Aa1-${randomBytes(24).toString('hex')}`]
+  const [role, password] = [identifier(user), `Aa1-${randomBytes(24).toString('hex')}`]
   await query(`SET log_min_messages = panic; SET password_encryption = 'scram-sha-256'`)
   await query(`ALTER ROLE ${role} LOGIN CONNECTION LIMIT -1 PASSWORD '${password}' VALID UNTIL 'infinity'`)
   for (const [name, value] of Object.entries(SILENT))
-    await query(`ALTER ROLE ${role} IN DATABASE ${quoted(database)} SET ${name} = '${value}'`)
+    await query(`ALTER ROLE ${role} IN DATABASE ${identifier(database)} SET ${name} = '${value}'`)
   return password
 }
 

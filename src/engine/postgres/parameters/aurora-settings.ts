@@ -12,8 +12,9 @@ import { GLOBAL_RPO, rpoSecondsOf } from '../../interface/global-database.ts'
 import { listItems } from '../../interface/parameter-definition.ts'
 import { KEEP_LOGS_MS } from '../../logs/log-expiry.ts'
 import { ENABLE_PLAN_MANAGEMENT, LIBRARIES, PLAN_MANAGEMENT_SINCE } from '../plans/plan-management-settings.ts'
-import { type AuroraFunction, quoted } from '../sql/catalog-function.ts'
+import type { AuroraFunction } from '../sql/catalog-function.ts'
 import { DEFINER_SETTINGS } from '../sql/definer-settings.ts'
+import { literal } from '../sql/quoting.ts'
 import { FORCE_SSL } from './force-ssl.ts'
 import type { Parameters } from './parameters.ts'
 
@@ -141,16 +142,16 @@ SELECT pg_read_file(regexp_replace(current_setting('config_file'), '[^/]*$', '${
 
 /** The columns of `pg_settings`, which are the same in 14 to 18. */
 function rowOf({ name, description, type, unit, context }: AuroraSetting): string {
-  const value = `${SERVER_SETTING.name}(${quoted(name)})`
+  const value = `${SERVER_SETTING.name}(${literal(name)})`
   const columns = {
-    name: quoted(name),
+    name: literal(name),
     setting: value,
-    unit: unit === undefined ? 'NULL' : quoted(unit),
+    unit: unit === undefined ? 'NULL' : literal(unit),
     category: `'Customized Options'`,
-    short_desc: quoted(description),
+    short_desc: literal(description),
     extra_desc: 'NULL',
-    context: quoted(context),
-    vartype: quoted(type),
+    context: literal(context),
+    vartype: literal(type),
     source: `'configuration file'`,
     min_val: 'NULL',
     max_val: 'NULL',

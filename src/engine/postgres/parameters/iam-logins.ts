@@ -43,7 +43,7 @@ export const ldapEnvironment = (authorityFile: string): Readonly<Record<string, 
 /** Whether `pg_hba.conf` can contain a name: a line break ends the entry, and a slash at the start means a regular expression. */
 const canBeListed = (name: string): boolean => !/^\/|[\r\n]/.test(name)
 
-const quoted = (name: string): string => `"${name.replaceAll('"', '""')}"`
+const hbaName = (name: string): string => `"${name.replaceAll('"', '""')}"`
 
 /** The lines of pg_hba.conf, before those for passwords. */
 export function iamLoginLines({ port, cluster, users, formerUsers = [] }: IamLogins): string[] {
@@ -51,5 +51,5 @@ export function iamLoginLines({ port, cluster, users, formerUsers = [] }: IamLog
   const only = (who: string): string[] => [`hostssl all ${who} all ${server}`, `host all ${who} all reject`]
   // Until the members are known, passwords of possible members are not accepted either.
   const others = users === undefined ? ['hostssl all +rds_superuser all md5', ...only('+rds_iam')] : []
-  return [...(users ?? formerUsers).filter(canBeListed).flatMap((name) => only(quoted(name))), ...others]
+  return [...(users ?? formerUsers).filter(canBeListed).flatMap((name) => only(hbaName(name))), ...others]
 }

@@ -3,6 +3,7 @@
  * joins with their order and methods, and parallel workers. Sorting and similar steps have no hints, so settings exclude those that
  * the plan does not have.
  */
+import { identifier } from '../sql/quoting.ts'
 
 /** A node in the output of `EXPLAIN (FORMAT JSON)`. */
 export interface PlanNode {
@@ -51,9 +52,9 @@ interface JoinTree {
 const UNNAMED: JoinTree = { names: undefined, order: '' }
 
 /** `pg_hint_plan` compares names exactly, and reads those with other characters only in quotes. */
-const quoted = (name: string): string => (/^\w+$/.test(name) ? name : `"${name.replaceAll('"', '""')}"`)
+const hintName = (name: string): string => (/^\w+$/.test(name) ? name : identifier(name))
 
-const single = (name: string): JoinTree => ({ names: [quoted(name)], order: quoted(name) })
+const single = (name: string): JoinTree => ({ names: [hintName(name)], order: hintName(name) })
 
 function* nodesOf(node: PlanNode): Generator<PlanNode> {
   yield node
@@ -105,7 +106,7 @@ class HintList {
   #addScan(node: PlanNode, alias: string): JoinTree {
     const method = SCANS[node['Node Type']]
     const indexes = [...nodesOf(node)].flatMap((each) => each['Index Name'] ?? [])
-    if (method !== undefined) this.hints.push(`${method}(${[alias, ...new Set(indexes)].map(quoted).join(' ')})`)
+    if (method !== undefined) this.hints.push(`${method}(${[alias, ...new Set(indexes)].map(hintName).join(' ')})`)
     return single(alias)
   }
 
@@ -119,7 +120,7 @@ class HintList {
     }
     const methods = new Set(inputs.map((each) => SCANS[each['Node Type']]))
     const [method] = methods
-    if (methods.size === 1 && method !== undefined) this.hints.push(`${method}(${quoted(alias)})`)
+    if (methods.size === 1 && method !== undefined) this.hints.push(`${method}(${hintName(alias)})`)
     return single(alias)
   }
 }
@@ -135,7 +136,7 @@ function parallelHints(plan: PlanNode): string[] {
   const scans = gathers.flatMap((gather) =>
     [...nodesOf(gather)]
       .filter((node) => node['Parallel Aware'] === true && node.Alias !== undefined)
-      .map((node) => `Parallel(${quoted(node.Alias!)} ${gather['Workers Planned'] ?? 1} hard)`),
+      .map((node) => `Parallel(${hintName(node.Alias!)} ${gather['Workers Planned'] ?? 1} hard)`),
   )
   const isDeep = gathers.some(
     ({ Plans: [input] = [] }) => input !== undefined && SCANS[input['Node Type']] === undefined,

@@ -1,5 +1,6 @@
 /** Creates the roles of a cluster. As in Aurora, the master user is not a superuser, but a member of `rds_superuser`. */
 import { EngineError } from '../../interface/engine-error.ts'
+import { identifier, literal } from '../sql/quoting.ts'
 import { existingMasterNameProblem, MASTER_GROUP, REPLICATION_ROLE } from '../sql/role-names.ts'
 import type { Query } from '../sql/session.ts'
 import { nextVerifier } from './passwords.ts'
@@ -25,12 +26,11 @@ const MASTER_PRIVILEGES = [
 /** Roles whose members can access the machine as the engine's user. */
 const SERVER_ACCESS_ROLES = ['pg_execute_server_program', 'pg_read_server_files', 'pg_write_server_files']
 
-const quoted = (name: string): string => `"${name.toLowerCase()}"`
-const literal = (text: string): string => `'${text.replaceAll("'", "''")}'`
+const roleIdentifier = (name: string): string => identifier(name.toLowerCase())
 
 async function ensureRole(query: Query, name: string, options: string): Promise<void> {
   const found = await query('SELECT 1 FROM pg_roles WHERE rolname = $1', [name.toLowerCase()])
-  await query(`${found.length > 0 ? 'ALTER' : 'CREATE'} ROLE ${quoted(name)} ${options}`)
+  await query(`${found.length > 0 ? 'ALTER' : 'CREATE'} ROLE ${roleIdentifier(name)} ${options}`)
 }
 
 /** Also after an upgrade, as later versions have more of these roles. */
@@ -66,9 +66,9 @@ export async function ensureMaster(query: Query, { name, password }: Login, data
   const [stored] = await query('SELECT rolpassword FROM pg_authid WHERE rolname = $1', [name.toLowerCase()])
   const verifier = nextVerifier(password, `${stored?.rolpassword ?? ''}`)
   await ensureRole(query, name, `LOGIN CREATEDB CREATEROLE PASSWORD ${literal(verifier)}`)
-  await query(`GRANT ${MASTER_GROUP} TO ${quoted(name)} WITH ADMIN OPTION`)
+  await query(`GRANT ${MASTER_GROUP} TO ${roleIdentifier(name)} WITH ADMIN OPTION`)
   if (database !== undefined) await ensureDatabase(query, database, name)
-  await query(`ALTER DATABASE postgres OWNER TO ${quoted(name)}`)
+  await query(`ALTER DATABASE postgres OWNER TO ${roleIdentifier(name)}`)
 }
 
 /**
@@ -90,7 +90,7 @@ export async function protectServerRoles(query: Query): Promise<void> {
 
 async function ensureDatabase(query: Query, name: string, owner: string): Promise<void> {
   const found = await query('SELECT 1 FROM pg_database WHERE datname = $1', [name])
-  if (found.length === 0) await query(`CREATE DATABASE "${name.replaceAll('"', '""')}" OWNER ${quoted(owner)}`)
+  if (found.length === 0) await query(`CREATE DATABASE ${identifier(name)} OWNER ${roleIdentifier(owner)}`)
 }
 
 /**

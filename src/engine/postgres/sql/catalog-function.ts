@@ -1,4 +1,5 @@
 /** Defines a function in `pg_catalog` whose text is computed. Fixed ones are in the `.sql` files of `../surface`. */
+import { literal } from './quoting.ts'
 
 export interface AuroraFunction {
   readonly name: string
@@ -12,9 +13,7 @@ export interface AuroraFunction {
   readonly description: string
 }
 
-export const quoted = (text: string): string => `'${text.replaceAll("'", "''")}'`
-
 /** Statements that create or replace a function. */
 export const createFunction = ({ name, parameters, returns, kind, body, description }: AuroraFunction): string => `
 CREATE OR REPLACE FUNCTION pg_catalog.${name}${parameters} RETURNS ${returns} ${kind} AS $borealis$${body}$borealis$;
-COMMENT ON FUNCTION pg_catalog.${name} IS ${quoted(description)};`
+COMMENT ON FUNCTION pg_catalog.${name} IS ${literal(description)};`

@@ -10,6 +10,7 @@ import {
 } from '../../../../system/files/confined-files.ts'
 import { messageOf } from '../../../../system/user-error.ts'
 import { WITHOUT_EXTENSIONS } from '../../../packages/duckdb.ts'
+import { literal } from '../../../tables/duckdb-quoting.ts'
 import type { StoredColumn } from '../tables.ts'
 import { type DuckDb, type Handle, readString } from './duckdb-api.ts'
 import type { StoreLimits } from './limits.ts'
@@ -65,8 +66,8 @@ export class ColumnStore {
     api.set_config(config, 'temp_directory', pathText(below(folder, 'spill')))
     const database = await api.open(':memory:', config)
     const store = new ColumnStore(api, folder, database, await api.connect(database))
-    const file = pathText(below(folder, FILE)).replaceAll("'", "''")
-    await store.#run(`ATTACH '${file}' AS ${CATALOG} (RECOVERY_MODE no_wal_writes); USE ${CATALOG};
+    const file = literal(pathText(below(folder, FILE)))
+    await store.#run(`ATTACH ${file} AS ${CATALOG} (RECOVERY_MODE no_wal_writes); USE ${CATALOG};
       PRAGMA disable_checkpoint_on_shutdown; SET enable_external_access = false`)
     await store.#run(RESTRICT_OPTIMIZERS)
     return store

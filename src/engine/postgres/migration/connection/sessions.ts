@@ -6,8 +6,8 @@ import { ConfinedSocket } from '../../../../ipc/confined-socket.ts'
 import { messageOf } from '../../../../system/user-error.ts'
 import { EngineError } from '../../../interface/engine-error.ts'
 import type { LocalServer, SourceServer } from '../../../interface/migration.ts'
+import { literal } from '../../sql/quoting.ts'
 import { HIDE_STATEMENTS, newClient, type Row } from '../../sql/session.ts'
-import { literal } from './quoting.ts'
 
 export const APPLICATION = 'borealis migration'
 /** Long enough for a paused serverless source to resume. */

@@ -1,5 +1,5 @@
 /** A clone or a restored cluster has the slots, logins and subscriptions of its original's channels, and must not keep them. */
-import { literal } from '../connection/quoting.ts'
+import { literal } from '../../sql/quoting.ts'
 import { queryRow, type Session } from '../connection/sessions.ts'
 import { changedSince } from './catalog/fingerprint.ts'
 import { CHANNEL_OBJECT, channelName, checkedId, slotName } from './catalog/names.ts'

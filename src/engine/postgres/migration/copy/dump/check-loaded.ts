@@ -1,7 +1,7 @@
 /** Checks the cluster that a dump has filled. There is no source to compare it with. */
 import { EngineError } from '../../../../interface/engine-error.ts'
 import type { Finding } from '../../../../interface/migration.ts'
-import { identifier } from '../../connection/quoting.ts'
+import { identifier } from '../../../sql/quoting.ts'
 import type { Session } from '../../connection/sessions.ts'
 import { listDatabases } from '../../follow/catalog/databases.ts'
 import { isReservedRole } from '../script/role-rules.ts'

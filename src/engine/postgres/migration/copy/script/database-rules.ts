@@ -1,5 +1,5 @@
 /** Adapts statements about databases and tablespaces to a cluster. Pure. */
-import { identifier } from '../../connection/quoting.ts'
+import { identifier } from '../../../sql/quoting.ts'
 import { type Action, deferred, REFUSED, type Rule, UNDEFINED } from './actions.ts'
 import { isReplacedByMaster } from './role-rules.ts'
 import { type Statement, valueAt } from './statement.ts'

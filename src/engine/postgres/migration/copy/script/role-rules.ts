@@ -1,7 +1,7 @@
 /** Adapts statements about roles, such as those of `pg_dumpall`, to the master user. Pure. */
 import { MIGRATION_LOGINS } from '../../../../interface/client-access.ts'
+import { identifier } from '../../../sql/quoting.ts'
 import { isServiceRole, MASTER_GROUP } from '../../../sql/role-names.ts'
-import { identifier } from '../../connection/quoting.ts'
 import { type Action, deferred, optional, type Rule, type RuleContext, UNDEFINED } from './actions.ts'
 import { fromBytes, type Statement, textOf, valueAt } from './statement.ts'
 

@@ -2,7 +2,7 @@
  * Decides what a statement of a dump means in a cluster. Pure. These rules are not a security boundary: whatever they let through
  * runs with the master user's privileges.
  */
-import { identifier, literal } from '../../connection/quoting.ts'
+import { identifier, literal } from '../../../sql/quoting.ts'
 import { type Action, deferred, NO_PRIVILEGE, optional, type Rule, type RuleContext, UNDEFINED } from './actions.ts'
 import { DATABASE_RULES, TABLESPACE_NOTE } from './database-rules.ts'
 import { isReplacedByMaster, ROLE_RULES } from './role-rules.ts'

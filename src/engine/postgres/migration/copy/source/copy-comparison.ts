@@ -2,7 +2,7 @@
 import { errorCode } from '../../../../../system/files/confined-files.ts'
 import type { Channel, Comparison, Finding } from '../../../../interface/migration.ts'
 import { requireEqualCopy } from '../../../../migration/copy-verdict.ts'
-import { qualified } from '../../connection/quoting.ts'
+import { qualified } from '../../../sql/quoting.ts'
 import { type Session, withSource } from '../../connection/sessions.ts'
 import { type Catalog, compareFacts, readDatabaseFacts, readServerFacts } from '../../follow/catalog/facts.ts'
 import { displayName, listTables, type Table } from '../../follow/catalog/tables.ts'

@@ -1,7 +1,7 @@
 /** Checks a running server. It asks for each privilege before it needs it, so that no statement fails there. */
 import type { Finding, Importer, Inspection } from '../../../../interface/migration.ts'
+import { identifier } from '../../../sql/quoting.ts'
 import { MAJORS, selectVersion } from '../../../versions/versions.ts'
-import { identifier } from '../../connection/quoting.ts'
 import { queryRow, type Session, withSource } from '../../connection/sessions.ts'
 import { listSettings, type SourceSetting } from '../../follow/catalog/settings.ts'
 import { checkFollowing, followingParameters } from '../../follow/import-following.ts'

@@ -1,6 +1,6 @@
 /** Describes a source from the parts of its catalog that every user can read. */
 import { readSql } from '../../../../../system/files/sql-file.ts'
-import type { QualifiedName } from '../../connection/quoting.ts'
+import type { QualifiedName } from '../../../sql/quoting.ts'
 import { queryRow, type Session } from '../../connection/sessions.ts'
 import { isReservedDatabase } from '../script/database-rules.ts'
 

@@ -1,5 +1,5 @@
 /** Divides tables into the parts that workers copy. Pure. */
-import { identifier, qualified } from '../../connection/quoting.ts'
+import { identifier, qualified } from '../../../sql/quoting.ts'
 import { type SourceRelation, totalBytes } from './source-catalog.ts'
 
 export interface TablePart {

@@ -1,7 +1,7 @@
 /** Creates databases with their encodings and locales, as far as the cluster's build has them. */
 import pg from 'pg'
+import { identifier, literal } from '../../../sql/quoting.ts'
 import { AuroraSurface } from '../../../surface/aurora-surface.ts'
-import { identifier, literal } from '../../connection/quoting.ts'
 import { queryRow } from '../../connection/sessions.ts'
 import { type DatabaseDefinition, REFUSED } from '../script/actions.ts'
 import { fromBytes } from '../script/statement.ts'

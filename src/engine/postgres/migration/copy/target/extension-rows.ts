@@ -1,5 +1,5 @@
 /** The tables of extensions that the master user cannot fill with `COPY`, such as the jobs of `pg_cron`. */
-import { identifier, literal } from '../../connection/quoting.ts'
+import { identifier, literal } from '../../../sql/quoting.ts'
 import { fromBytes } from '../script/statement.ts'
 import type { MasterSession } from './master-session.ts'
 import type { Target } from './target.ts'

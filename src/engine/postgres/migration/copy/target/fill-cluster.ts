@@ -2,7 +2,7 @@
 import pg from 'pg'
 import type { Finding, LocalServer, StepContext } from '../../../../interface/migration.ts'
 import { IAM_USERS } from '../../../roles/predefined-roles.ts'
-import { identifier, literal } from '../../connection/quoting.ts'
+import { identifier, literal } from '../../../sql/quoting.ts'
 import { withLocal } from '../../connection/sessions.ts'
 import { REFUSED } from '../script/actions.ts'
 import { isReservedRole } from '../script/role-rules.ts'

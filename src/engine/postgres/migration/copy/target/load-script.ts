@@ -1,7 +1,7 @@
 /** Runs a script in place of `psql`, and stops at the first error that no rule allows for. */
 import { EngineError } from '../../../../interface/engine-error.ts'
+import { identifier } from '../../../sql/quoting.ts'
 import { message } from '../../../wire/messages.ts'
-import { identifier } from '../../connection/quoting.ts'
 import type { Action, Command } from '../script/actions.ts'
 import { isReservedDatabase } from '../script/database-rules.ts'
 import { declaredBypass } from '../script/role-rules.ts'

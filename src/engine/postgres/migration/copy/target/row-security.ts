@@ -1,7 +1,7 @@
 /** No user of a cluster bypasses row security, so the views and functions of a former superuser can see fewer rows. */
 import { readSql } from '../../../../../system/files/sql-file.ts'
 import type { Finding } from '../../../../interface/migration.ts'
-import { identifier } from '../../connection/quoting.ts'
+import { identifier } from '../../../sql/quoting.ts'
 import type { Session } from '../../connection/sessions.ts'
 import { isReservedRole } from '../script/role-rules.ts'
 import { findingAbout } from './findings.ts'

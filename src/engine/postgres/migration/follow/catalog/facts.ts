@@ -1,6 +1,6 @@
 /** Compares the definitions, roles and privileges of two servers, which can have different versions and OIDs. */
 import { readSql } from '../../../../../system/files/sql-file.ts'
-import { literal } from '../../connection/quoting.ts'
+import { literal } from '../../../sql/quoting.ts'
 import type { Session } from '../../connection/sessions.ts'
 import { CHANNEL_OBJECT, SERVICE_ROLE } from './names.ts'
 import { FIRST_USER_OID } from './tables.ts'

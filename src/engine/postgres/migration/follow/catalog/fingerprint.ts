@@ -1,7 +1,7 @@
 /** Detects DDL, which logical replication ignores, by comparing a server's catalog with its own earlier state. */
 import { readSql } from '../../../../../system/files/sql-file.ts'
+import { literal } from '../../../sql/quoting.ts'
 import { IS_GUARD_TRIGGER } from '../../../write-guard/guard-statements.ts'
-import { literal } from '../../connection/quoting.ts'
 import type { Session } from '../../connection/sessions.ts'
 import { CHANNEL_OBJECT, channelName, SERVICE_ROLE } from './names.ts'
 import type { Settings } from './settings.ts'

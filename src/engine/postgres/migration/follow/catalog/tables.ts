@@ -1,8 +1,8 @@
 /** The tables of a database, and what prevents their replication. */
 import { readSql } from '../../../../../system/files/sql-file.ts'
 import { EngineError } from '../../../../interface/engine-error.ts'
+import { type QualifiedName, qualified } from '../../../sql/quoting.ts'
 import { IS_GUARD_TRIGGER } from '../../../write-guard/guard-statements.ts'
-import { type QualifiedName, qualified } from '../../connection/quoting.ts'
 import type { Session } from '../../connection/sessions.ts'
 
 const FOLDER = import.meta.dirname

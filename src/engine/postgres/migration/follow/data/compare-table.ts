@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { errorCode } from '../../../../../system/files/confined-files.ts'
 import { EngineError } from '../../../../interface/engine-error.ts'
-import { qualified } from '../../connection/quoting.ts'
+import { qualified } from '../../../sql/quoting.ts'
 import { type Session, withSource } from '../../connection/sessions.ts'
 import { displayName, listText, type Table } from '../catalog/tables.ts'
 import { markWal } from '../source/slots.ts'

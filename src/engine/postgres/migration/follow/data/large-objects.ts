@@ -1,7 +1,7 @@
 /** Large objects are not replicated. Both sides list them with digests, and those that differ are copied. */
 import { isDeepStrictEqual } from 'node:util'
 import { readSql } from '../../../../../system/files/sql-file.ts'
-import { identifier, literal } from '../../connection/quoting.ts'
+import { identifier, literal } from '../../../sql/quoting.ts'
 import { queryRow, type Session } from '../../connection/sessions.ts'
 import type { SessionPair } from './session-pair.ts'
 

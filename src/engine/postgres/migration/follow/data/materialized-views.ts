@@ -2,7 +2,7 @@
  * Copies the rows of materialized views, which can be neither published nor written. A refresh on the target would give other rows:
  * they depend on its time, on the session's settings and on volatile functions.
  */
-import { identifier, type QualifiedName, qualified } from '../../connection/quoting.ts'
+import { identifier, type QualifiedName, qualified } from '../../../sql/quoting.ts'
 import type { Session } from '../../connection/sessions.ts'
 import type { SessionPair } from './session-pair.ts'
 import { KEEP_RAW_BYTES, readQueried, readRows, writeRows } from './table-rows.ts'

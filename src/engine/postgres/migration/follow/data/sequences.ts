@@ -1,6 +1,6 @@
 /** Copies the values of sequences, which logical replication leaves out. */
 import { EngineError } from '../../../../interface/engine-error.ts'
-import { type QualifiedName, qualified } from '../../connection/quoting.ts'
+import { type QualifiedName, qualified } from '../../../sql/quoting.ts'
 import { displayName } from '../catalog/tables.ts'
 import type { SessionPair } from './session-pair.ts'
 

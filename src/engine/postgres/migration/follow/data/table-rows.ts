@@ -7,7 +7,7 @@ import type { Duplex } from 'node:stream'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type pg from 'pg'
 import { copyOut } from '../../../export/copy-out.ts'
-import { identifier, type QualifiedName, qualified } from '../../connection/quoting.ts'
+import { identifier, type QualifiedName, qualified } from '../../../sql/quoting.ts'
 import type { Session } from '../../connection/sessions.ts'
 import type { Table } from '../catalog/tables.ts'
 

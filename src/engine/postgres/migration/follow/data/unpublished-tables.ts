@@ -1,5 +1,5 @@
 /** Copies unlogged tables and the configuration tables of extensions from a source that no longer writes. */
-import { identifier, qualified } from '../../connection/quoting.ts'
+import { identifier, qualified } from '../../../sql/quoting.ts'
 import {
   findUserCode,
   listTables,

@@ -3,7 +3,7 @@
  * of the sequences, and cannot rely on its source any more.
  */
 import { readSql } from '../../../../../system/files/sql-file.ts'
-import { identifier, qualified } from '../../connection/quoting.ts'
+import { identifier, qualified } from '../../../sql/quoting.ts'
 import { queryRow, type Session } from '../../connection/sessions.ts'
 import { listTables, readUserCode, type Table } from '../catalog/tables.ts'
 import { readRows, withColumns } from './table-rows.ts'

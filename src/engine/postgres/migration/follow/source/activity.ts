@@ -1,5 +1,5 @@
 /** Reads what a source's clients are writing, beyond the commits that replication shows. */
-import { qualified } from '../../connection/quoting.ts'
+import { qualified } from '../../../sql/quoting.ts'
 import type { Session } from '../../connection/sessions.ts'
 import { listTables } from '../catalog/tables.ts'
 

@@ -5,7 +5,7 @@
 import { MIGRATION_LOGINS } from '../../../../interface/client-access.ts'
 import { scramVerifier } from '../../../roles/passwords.ts'
 import { serviceSettingStatements } from '../../../roles/service-settings.ts'
-import { literal } from '../../connection/quoting.ts'
+import { literal } from '../../../sql/quoting.ts'
 import type { Session } from '../../connection/sessions.ts'
 import { checkedId } from '../catalog/names.ts'
 

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { EngineError } from '../../../../interface/engine-error.ts'
 import type { Channel, LocalServer } from '../../../../interface/migration.ts'
-import { literal } from '../../connection/quoting.ts'
+import { literal } from '../../../sql/quoting.ts'
 import { queryRow, type Session, withLocal } from '../../connection/sessions.ts'
 import { channelName } from '../catalog/names.ts'
 import { connectionString, writeCredentials } from './credentials.ts'

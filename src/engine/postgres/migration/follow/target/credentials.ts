@@ -5,7 +5,7 @@
 import { basename, join } from 'node:path'
 import { getCACertificates } from 'node:tls'
 import type { Channel, LocalServer, SourceServer } from '../../../../interface/migration.ts'
-import { literal } from '../../connection/quoting.ts'
+import { literal } from '../../../sql/quoting.ts'
 import { type Session, withLocal } from '../../connection/sessions.ts'
 import { checkedId } from '../catalog/names.ts'
 

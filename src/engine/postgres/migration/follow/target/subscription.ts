@@ -4,7 +4,7 @@
  */
 import { EngineError } from '../../../../interface/engine-error.ts'
 import type { Channel, LocalServer } from '../../../../interface/migration.ts'
-import { literal } from '../../connection/quoting.ts'
+import { literal } from '../../../sql/quoting.ts'
 import type { Session } from '../../connection/sessions.ts'
 import { type Baseline, type Fingerprint, readFingerprint } from '../catalog/fingerprint.ts'
 import { channelName, slotName } from '../catalog/names.ts'

@@ -1,9 +1,12 @@
-/** Quoting for names and values that come from a source. */
+/** Quoting for PostgreSQL's SQL. Pure. */
 
 export const identifier = (name: string): string => `"${name.replaceAll('"', '""')}"`
 
 /** The result does not depend on `standard_conforming_strings`. */
-export const literal = (text: string): string => `E'${text.replaceAll('\\', '\\\\').replaceAll("'", "''")}'`
+export function literal(text: string | null): string {
+  if (text === null) return 'NULL'
+  return `${text.includes('\\') ? 'E' : ''}'${text.replace(/['\\]/g, '$&$&')}'`
+}
 
 export interface QualifiedName {
   readonly schema: string
