@@ -155,6 +155,8 @@ describe('a custom variable is null until the session itself has defined it', ()
     ['SELECT marks()'],
     ['SELECT scoped()'],
     ['SELECT marks() WHERE false'],
+    [`SELECT set_config('app.' || 'mark', 'm', true)`],
+    [`SELECT run('SET app.' || 'mark = 1')`, 'DISCARD ALL'],
   ])
     it(JSON.stringify(steps), async () => {
       const expected = await marksAfter(servers.direct, steps)
@@ -162,11 +164,6 @@ describe('a custom variable is null until the session itself has defined it', ()
       for (const mode of ['read-write', 'split', 'forward'] as const)
         assert.deepEqual(await marksAfter(pool.at(mode), steps), expected, mode)
     })
-
-  it('also after dynamic SQL', async () => {
-    const lines = await marksAfter(pool.at(), [`SELECT run('SET app.' || 'mark = 1')`, 'DISCARD ALL'])
-    assert.deepEqual(lines.slice(0, 2), ['NULL,true', 'NULL'])
-  })
 
   it('and needs no connection of its own if the role, the client or InitQuery defines it', async (t) => {
     await pool.configure({ initQuery: `SET app.first = ''`, limits: { connectionsPercent: 1 } })
@@ -254,6 +251,30 @@ describe('DDL that has just bypassed the pool', () => {
     for (const each of [null, writer]) await pool.configure({ writer: each })
     // The periodic check may have come first.
     assert.match(await outcome(client, TENANT), /^(?:08006|b)$/)
+  })
+})
+
+describe('a routine that no check of the catalog finds', () => {
+  for (const call of ['SELECT public.passing()', 'DO $$BEGIN PERFORM passing(); END$$'])
+    it(`loses no state: ${call}`, async () => {
+      await using client = await connect(pool.at('split'))
+      await client.query('BEGIN')
+      await asSuperuser(plpgsql('FUNCTION passing() RETURNS void', 'SET app.passing = 1'))
+      await client.query(call)
+      await asSuperuser('DROP FUNCTION passing')
+      await client.query('COMMIT')
+      assert.equal(await outcome(client, `SELECT current_setting('app.passing', true)`), '1')
+    })
+
+  it('is not confused with typos, aliases, types and keywords', async () => {
+    await using client = await connect(pool.at())
+    const pinsBefore = await pins()
+    assert.equal(await outcome(client, 'SELECT typo()'), '42883')
+    await client.query(`WITH a1 (n) AS (SELECT 1), a2 (n) AS (SELECT greatest(1)) SELECT inet('::1') FROM plain a3 (m);
+      UPDATE plain SET n = m FROM (VALUES (1)) a4 (m), unnest('{1}'::int[]) a5 (k) WHERE similarity('a', 'b') > 1;
+      INSERT INTO parent AS a6 (n) SELECT 1 WHERE false ON CONFLICT (n) DO NOTHING`)
+    await client.query('SELECT')
+    assert.equal(await pins(), pinsBefore, `${pool.log.at(-1)}`)
   })
 })
 

@@ -65,7 +65,7 @@ const TRANSACTIONS = [
   'ROLLBACK TO s',
   'RELEASE s',
 ]
-/** Pins until DISCARD ALL. */
+/** Pins until the client leaves. */
 const DYNAMIC = `SELECT public.run('SET app.' || 'other = dynamic#')`
 const PINS = [
   'SELECT public.claim()',
@@ -224,9 +224,14 @@ for (const mode of ['read-write', 'read-only', 'split', 'forward'] as const)
       if (!isIdle || requests.some(([, text]) => PINS.some((pin) => text.includes(pin)))) holders.add(id)
     }
 
+    async function reconnect(id: number): Promise<void> {
+      for (const { socket } of [sessions[id]!.direct, sessions[id]!.pooled]) socket.destroy()
+      sessions[id] = await open(id)
+    }
+
     async function free(id: number): Promise<void> {
       await compare(id, query(['ROLLBACK', ...UNPINS].join(';')))
-      if (sessions[id]!.history.some((line) => line.includes(DYNAMIC))) await compare(id, query('DISCARD ALL'))
+      if (sessions[id]!.history.some((line) => line.includes(DYNAMIC))) await reconnect(id)
       holders.delete(id)
     }
 
@@ -252,8 +257,7 @@ for (const mode of ['read-write', 'read-only', 'split', 'forward'] as const)
         if (dice === 1 && id < 2) await revokeAccess()
         if (dice > 0) continue
         await free(id)
-        for (const { socket } of [sessions[id]!.direct, sessions[id]!.pooled]) socket.destroy()
-        sessions[id] = await open(id)
+        await reconnect(id)
       }
       for (const id of holders) await free(id)
       await until('all connections are free', async () =>

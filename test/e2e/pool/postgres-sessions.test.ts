@@ -86,7 +86,11 @@ describe('a pin', () => {
     ['LISTEN', 'LISTEN news', 'UNLISTEN news'],
     ['a cursor WITH HOLD', 'DECLARE c CURSOR WITH HOLD FOR SELECT 1', 'CLOSE c'],
     ['PREPARE in a routine', 'DO $$BEGIN PREPARE p AS SELECT 1; END$$', 'DEALLOCATE p'],
-    ['a setting whose name is not in the statement', `SELECT set_config('a' || '.b', '1', false)`, 'DISCARD ALL'],
+    [
+      'a prepared statement that is invalid',
+      'BEGIN; CREATE TABLE u (); PREPARE p AS TABLE u; ROLLBACK',
+      'DEALLOCATE p',
+    ],
     ['borealis.pin_sequences', 'INSERT INTO t DEFAULT VALUES', 'SET borealis.pin_sequences = off'],
   ] as const
   for (const [cause, pins, unpins] of cases)
@@ -106,6 +110,45 @@ describe('a pin', () => {
     await asSuperuser('NOTIFY news')
     assert.deepEqual(await listener.readUntil('A'), ['A'])
   })
+})
+
+describe('a statement that is prepared again after DDL', () => {
+  /** Lets another client take the connection, and change a column from `int` to `numeric`. */
+  async function responses(address: pg.ClientConfig, prepare: readonly Buffer[], execute: readonly Buffer[]) {
+    await using other = await open(address)
+    using client = await connectWire(address)
+    await other.query('DROP TABLE IF EXISTS altered; CREATE TABLE altered AS SELECT 2 n')
+    await client.exchange(...prepare)
+    await other.query('ALTER TABLE altered ALTER n TYPE numeric')
+    return [await client.exchange(...execute), await client.exchange(...execute)]
+  }
+
+  for (const [what, prepare, execute, expected] of [
+    ['columns', [wire.query('PREPARE p AS TABLE altered')], [wire.query('EXECUTE p')], 'ERROR 0A000'],
+    [
+      'columns in the extended protocol',
+      [wire.run('PREPARE p AS TABLE altered'), wire.sync],
+      [wire.bind('p'), wire.execute(), wire.sync],
+      'ERROR 0A000',
+    ],
+    [
+      'columns without a name',
+      [wire.parse('TABLE altered'), wire.describe('S', ''), wire.sync],
+      [wire.bind(''), wire.execute(), wire.sync],
+      'ERROR 0A000',
+    ],
+    [
+      'parameter types',
+      [wire.query('PREPARE p AS SELECT count(*) FROM altered WHERE n = $1')],
+      [wire.query('EXECUTE p (1.9)')],
+      'row 1',
+    ],
+  ] as const)
+    it(`keeps its ${what}`, async () => {
+      const direct = await responses(servers.direct, prepare, execute)
+      assert.ok(direct[0]!.includes(expected), `${direct}`)
+      assert.deepEqual(await responses(pool.at(), prepare, execute), direct)
+    })
 })
 
 describe('settings', () => {

@@ -2,7 +2,8 @@
 import { FieldReader, HEADER_BYTES, sizeAt, typeAt } from '../wire/fields.ts'
 import type { Quoting } from '../wire/lexer.ts'
 import type { PreparedStatement } from './server-statements.ts'
-import { readSet, type SqlStatement, splitStatements, statementName } from './texts/sql-statements.ts'
+import { isSettingName } from './state-queries.ts'
+import { preparedQuery, readSet, type SqlStatement, splitStatements, statementName } from './texts/sql-statements.ts'
 
 /**
  * - `begin`, `end`: starts or ends a transaction.
@@ -48,8 +49,8 @@ function kindOf(statement: SqlStatement): StepKind {
       return 'local'
     case 'set': {
       const { name, isLocal } = readSet(statement)
-      // These may be what a standby refuses.
-      if (name === 'transaction' || name === 'seed') return 'other'
+      // These may be what a standby refuses, or pin the session.
+      if (name === 'transaction' || name === 'seed' || !isSettingName(name)) return 'other'
       return isLocal ? 'local' : 'session'
     }
     case 'reset':
@@ -65,20 +66,16 @@ function kindOf(statement: SqlStatement): StepKind {
   }
 }
 
-/** Returns the query of a prepared statement. */
-function queryOf(prepared: ReturnType<Lookup>, quoting: Quoting): string | undefined {
-  if (prepared?.source !== 'sql') return prepared?.sql
-  const [{ tokens = [] } = {}] = splitStatements(prepared.sql, quoting).statements
-  return prepared.sql.slice(tokens.find(({ source }) => source.toLowerCase() === 'as')?.end)
-}
+const queryOf = (prepared: ReturnType<Lookup>): string | undefined =>
+  prepared?.source === 'sql' ? preparedQuery(prepared.sql) : prepared?.sql
 
-function meaningOf(statement: SqlStatement, quoting: Quoting, lookUp: Lookup): Meaning {
+function meaningOf(statement: SqlStatement, lookUp: Lookup): Meaning {
   const { words, tokens, sql } = statement
   if (words[0] === 'execute') {
     const hasConstants = tokens
       .slice(2)
       .every(({ kind, source }) => kind === 'text' || kind === 'number' || '(,)'.includes(source))
-    const query = hasConstants ? queryOf(lookUp(statementName(words[1])), quoting) : undefined
+    const query = hasConstants ? queryOf(lookUp(statementName(words[1]))) : undefined
     return query === undefined ? { kind: 'other', sql } : { kind: 'query', sql: query }
   }
   const kind = kindOf(statement)
@@ -90,7 +87,7 @@ export function meaningsOf(text: string | undefined, quoting: Quoting, lookUp: L
   if (text === undefined) return [{ kind: 'other', sql: '' }]
   if (SINGLE_SELECT.test(text)) return [{ kind: 'query', sql: text }]
   const { statements, isComplete } = splitStatements(text, quoting)
-  return isComplete ? statements.map((each) => meaningOf(each, quoting, lookUp)) : [{ kind: 'other', sql: '' }]
+  return isComplete ? statements.map((each) => meaningOf(each, lookUp)) : [{ kind: 'other', sql: '' }]
 }
 
 /** @returns the end of the batch's last message */
@@ -127,8 +124,8 @@ export function previewBatch(bytes: Buffer, start: number, end: number, quoting:
       const [name, sql] = [fields.name(), fields.rawText()]
       parsed.set(name, { source: 'protocol', sql })
       add(sql, 'no')
-    } else if (type === 'D' && fields.letter() === 'S') add(queryOf(lookUp(fields.name()), quoting), 'no')
-    else if (type === 'B') portals.set(fields.name(), queryOf(lookUp(fields.name()), quoting))
+    } else if (type === 'D' && fields.letter() === 'S') add(queryOf(lookUp(fields.name())), 'no')
+    else if (type === 'B') portals.set(fields.name(), queryOf(lookUp(fields.name())))
     else if (type === 'E') {
       const portal = fields.name()
       add(portals.get(portal), fields.int32() > 0 ? 'part' : 'whole')

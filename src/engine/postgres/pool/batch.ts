@@ -248,10 +248,13 @@ export class Batch {
         return this.#bind(request, fields.name(), fields.name())
       case 'E':
         return this.#execute(request, fields)
-      case 'D':
-        return fields.letter() === 'S' && !this.#alignStatement(fields.name())
-          ? this.#waitForResponses()
-          : this.#pass(type)
+      case 'D': {
+        if (fields.letter() !== 'S') return this.#pass(type)
+        const name = fields.name()
+        return this.#alignStatement(name)
+          ? this.#pass(type, statements.describing(name, 'all'))
+          : this.#waitForResponses()
+      }
       case 'C':
         if (fields.letter() !== 'S') return this.#pass(type)
         statements.close(server, request, fields.name())

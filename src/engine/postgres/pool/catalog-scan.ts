@@ -31,9 +31,10 @@ const checksum = (sources: readonly string[]): string =>
 const VERSIONS = `SELECT ${checksum([`pg_proc WHERE ${USERS}`])}, ${checksum(OTHER_SOURCES)}`
 
 /** Extensions are trusted to declare volatility truthfully. The functions in `pg_catalog` are ours, and keep no state. */
-const FUNCTIONS = `SELECT oid, concat(oid, ' ', xmin) FROM pg_proc p WHERE ${USERS} AND prokind <> 'a'
+const IS_SCANNED = `${USERS} AND prokind <> 'a'
   AND pronamespace <> 'pg_catalog'::regnamespace
   AND (provolatile = 'v' OR NOT EXISTS (SELECT FROM pg_depend WHERE classid = p.tableoid AND objid = p.oid AND deptype = 'e'))`
+const FUNCTIONS = `SELECT oid, concat(oid, ' ', xmin) FROM pg_proc p WHERE ${IS_SCANNED}`
 
 const bodiesQuery = (oids: readonly unknown[]): string => `SELECT concat(p.oid, ' ', p.xmin), ${hexOf('proname')},
     CASE WHEN lanname IN ('sql', 'plpgsql') THEN lanname
@@ -113,6 +114,24 @@ export interface CatalogScan {
 }
 
 export const NO_SCAN: CatalogScan = { versions: '', routines: new Map(), names: new StatefulNames([]) }
+
+export const routineNames = ({ routines }: CatalogScan): Set<string> =>
+  new Set(routines.values().map(({ name }) => name))
+
+/** Returns the called names that are neither in a scan, nor reserved words, types or functions that need no scan. */
+export async function missingRoutines(
+  scan: CatalogScan,
+  calls: Set<string>,
+  query: CatalogQuery,
+): Promise<Set<string>> {
+  const names = calls.difference(routineNames(scan))
+  if (names.size === 0) return names
+  const rows =
+    await query(`SELECT n FROM unnest(${textArray(names)}) n WHERE n NOT IN (SELECT word FROM pg_get_keywords() WHERE catcode <> 'U')
+    AND NOT EXISTS (SELECT FROM pg_type WHERE typname = n::name AND typrelid = 0)
+    AND NOT EXISTS (SELECT FROM pg_proc p WHERE proname = n::name AND NOT (${IS_SCANNED}))`)
+  return new Set(rows.map(([name]) => name!))
+}
 
 async function readRoutines(known: CatalogScan['routines'], query: CatalogQuery): Promise<Map<string, Routine>> {
   const routines = new Map<string, Routine>()

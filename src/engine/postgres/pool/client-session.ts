@@ -19,8 +19,8 @@ import { Lease, type Tenant } from './lease.ts'
 import { Outbox } from './outbox.ts'
 import { HandoverFailed, type PooledServer } from './pooled-server.ts'
 import { PreparedStatements } from './prepared-statements.ts'
-import { type InitialState, SessionState } from './session-state.ts'
-import type { Effects } from './statement-effects.ts'
+import { INVALID_PREPARE, type InitialState, SessionState } from './session-state.ts'
+import { ANY_STATE, type Effects } from './statement-effects.ts'
 
 /**
  * - `preparing`: a batch waits for its server.
@@ -218,10 +218,12 @@ export class ClientSession implements PooledSession, Tenant, BatchContext {
     const { state } = this
     this.statements.settle(false)
     this.#forwarding?.afterBatch(status, completed)
+    this.indirect.endBatch(server.errorCode)
     const check = status === 'I' ? this.indirect.endTransaction(server, state.mayHaveChangedDefinitions) : undefined
     if (status !== 'I' || server.errorCode !== undefined) state.doubtSettings()
     if (status === 'I' && this.portals.size > 0) this.portals.clear()
-    if (status === 'I' && state.isSuspect) void this.#refreshAndRespond(server, check)
+    if (status === 'I' && (state.isSuspect || this.statements.hasUndescribed))
+      void this.#refreshAndRespond(server, check)
     else if (check !== undefined) void this.#respondAndCheck(server, check)
     else this.#ready()
   }
@@ -240,7 +242,10 @@ export class ClientSession implements PooledSession, Tenant, BatchContext {
     this.#become('refreshing')
     try {
       if (check !== undefined) await check()
-      const refusal = await this.refresh(server)
+      const { state, statements } = this
+      const describes = statements.hasUndescribed || state.pin?.includes(INVALID_PREPARE)
+      if (describes && !(await statements.describe(server))) state.note(ANY_STATE)
+      const refusal = state.isSuspect ? await this.refresh(server) : undefined
       if (refusal !== undefined) this.responses.add(encodeError('ERROR', refusal))
       this.#ready()
       this.advance()

@@ -1,6 +1,6 @@
 /** The stateful names of one database on one instance. All its connections share them, and take turns to keep them current. */
 import type { CatalogQuery } from '../../pooling/catalog-cache.ts'
-import { type CatalogScan, NO_SCAN, scanCatalog } from './catalog-scan.ts'
+import { type CatalogScan, missingRoutines, NO_SCAN, routineNames, scanCatalog } from './catalog-scan.ts'
 import { inTransaction } from './state-queries.ts'
 import type { StatefulNames } from './stateful-names.ts'
 
@@ -15,6 +15,11 @@ const CALLS_MAX = 10_000
 const OWN_SETTINGS = ['statement_timeout = 0', 'lock_timeout = 0', 'search_path = pg_catalog, pg_temp', 'jit = off']
   .map((setting) => `SET LOCAL ${setting}; `)
   .join('')
+
+const withOwnSettings =
+  (query: CatalogQuery): CatalogQuery =>
+  (sql) =>
+    query(inTransaction(OWN_SETTINGS + sql))
 
 const CATALOGS = new Map<string, DatabaseCatalog>()
 
@@ -61,6 +66,15 @@ export class DatabaseCatalog {
     for (const name of names) this.#calls.add(structuredClone(name))
   }
 
+  #forgetCalls(names: ReadonlySet<string>): void {
+    for (const call of this.#calls) if (names.has(call) || names.has(call.toLowerCase())) this.#calls.delete(call)
+  }
+
+  /** Returns the called names for which the latest check has found no routine. */
+  missing(calls: Set<string>, query: CatalogQuery): Promise<Set<string>> {
+    return missingRoutines(this.#scan, calls, withOwnSettings(query))
+  }
+
   /**
    * Resolves when `names` has all DDL from before `sinceMs`. The callers that arrive during one check share the next.
    * @param query runs on a connection that is outside of a transaction
@@ -79,8 +93,10 @@ export class DatabaseCatalog {
     this.#running = promise
     try {
       const startMs = performance.now()
-      const scan = await scanCatalog(this.#scan, (sql) => query(inTransaction(OWN_SETTINGS + sql)))
+      const scan = await scanCatalog(this.#scan, withOwnSettings(query))
       if (startMs < this.#checkedAtMs) return
+      if (scan.routines !== this.#scan.routines)
+        this.#forgetCalls(routineNames(this.#scan).difference(routineNames(scan)))
       this.#scan = scan
       this.#checkedAtMs = startMs
     } finally {

@@ -4,9 +4,10 @@
  *
  * Hot path of `npm run bench -- pool`.
  */
-import type { CatalogScan } from './catalog-scan.ts'
+import { type CatalogScan, routineNames } from './catalog-scan.ts'
 import type { DatabaseCatalog } from './database-catalog.ts'
 import type { PooledServer } from './pooled-server.ts'
+import { callsIn } from './reads/statement-needs.ts'
 import type { StatefulNames } from './stateful-names.ts'
 import { ANY_STATE, type Effects, joinEffects, NO_EFFECTS } from './statement-effects.ts'
 import { ANY_NAME } from './texts/routine-bodies.ts'
@@ -18,15 +19,29 @@ const TRANSACTION_CHARS = 32
 /** Finds the words before parentheses outside of strings. */
 const CALLS = /'[^']*'|\((?<=(\w{1,63})"?\s{0,9}\()/g
 
+/** The errors of a statement that has not run, whose functions need not exist. */
+const NOT_RUN = /^(?:42|3F|25P02)/
+/** Other names may differ between the client's text and the catalog. */
+const PLAIN_NAME = /^\w{1,63}$/
+
 /** A deferred trigger counts as a part of the statement that has queued it. */
 const CALLS_NO_FUNCTION = /^(?:set|reset|show|begin|commit|rollback|discard|deallocate)\b[^;]*;?$/i
+
+interface NewCalls {
+  /** The words before parentheses that the catalog does not know. */
+  readonly words: Set<string>
+  /** The routines that their statements call, and those of them in the current batch and in batches that have run. */
+  readonly routines: Set<string>
+  readonly sent: string[]
+  readonly run: Set<string>
+}
 
 interface Transaction {
   /** The catalog as it was known at its start. */
   readonly scan: CatalogScan
   readonly texts: string[]
   chars: number
-  newCalls: Set<string> | undefined
+  newCalls: NewCalls | undefined
   endedMs: number
 }
 
@@ -67,7 +82,9 @@ export class IndirectEffects {
     const text = traits.has('any-relation') ? `${sql} ${ANY_NAME}` : sql
     const effects = catalog.names.effectsOf(text)
     if (!isRead) this.#report(effects)
-    else if (effects.variables.length > 0) this.#report({ ...NO_EFFECTS, variables: effects.variables })
+    // A read defines only the variables in the SET clauses of its functions, whose names are constant.
+    else if (effects.variables.length > 0)
+      this.#report({ ...NO_EFFECTS, variables: effects.variables.filter((name) => typeof name === 'string') })
     this.#transaction ??= { scan: catalog.scan, texts: [], chars: TRANSACTION_CHARS, newCalls: undefined, endedMs: 0 }
     const transaction = this.#transaction
     if (text === '' || text === transaction.texts.at(-1)) return
@@ -75,9 +92,30 @@ export class IndirectEffects {
     if (transaction.chars > KEPT_CHARS_MAX) return
     transaction.texts.push(text)
     if (isRead) return
-    for (let match = CALLS.exec(text); match !== null; match = CALLS.exec(text))
-      if (match[1] !== undefined && !catalog.knowsCall(match[1]))
-        transaction.newCalls = (transaction.newCalls ?? new Set<string>()).add(match[1])
+    let calls: NewCalls | undefined
+    for (let match = CALLS.exec(text); match !== null; match = CALLS.exec(text)) {
+      if (match[1] === undefined || catalog.knowsCall(match[1])) continue
+      calls = transaction.newCalls ??= { words: new Set(), routines: new Set(), sent: [], run: new Set() }
+      calls.words.add(match[1])
+    }
+    calls?.sent.push(...callsIn(sql).filter((name) => PLAIN_NAME.test(name) && !name.includes(ANY_NAME)))
+  }
+
+  endBatch(errorCode = ''): void {
+    const calls = this.#transaction?.newCalls
+    if (calls === undefined) return
+    for (const name of calls.sent.splice(0)) {
+      calls.routines.add(name)
+      if (!NOT_RUN.test(errorCode)) calls.run.add(name)
+    }
+  }
+
+  /** Reports a routine that was created, run and dropped between two checks. It may have left any state. */
+  async #checkCalls(server: PooledServer, { words, routines, run }: NewCalls, former: CatalogScan): Promise<void> {
+    const missing = await server.catalog.missing(routines, (sql) => server.query(sql))
+    if (missing.size === 0) return server.catalog.addCalls(words)
+    const [name] = missing.intersection(run).difference(routineNames(former))
+    if (name !== undefined) this.#report({ ...ANY_STATE, unseenState: `${name}(), which no longer exists` })
   }
 
   /** @returns a check, if the session should not wait for a later one */
@@ -94,8 +132,9 @@ export class IndirectEffects {
     if (!isUrgent && !catalog.isDue) return undefined
     return async () => {
       await this.check(server)
-      catalog.addCalls(transaction.newCalls ?? [])
-      if (hasRunDdl && catalog.scan !== transaction.scan) this.#onDefinitions()
+      const { newCalls, scan, endedMs } = transaction
+      if (newCalls !== undefined && catalog.checkedAtMs >= endedMs) await this.#checkCalls(server, newCalls, scan)
+      if (hasRunDdl && catalog.scan !== scan) this.#onDefinitions()
     }
   }
 

@@ -173,9 +173,14 @@ export class PooledServer implements ServerConnection {
     }
   }
 
+  /** Ends the pool's own requests. @throws BackendError if one has failed */
+  async sync(): Promise<void> {
+    await this.#untilReady(SYNC)
+  }
+
   /** Waits for a handover that no request follows. */
   async completeHandover(): Promise<void> {
-    if (this.isHandingOver) await this.#untilReady(SYNC)
+    if (this.isHandingOver) await this.sync()
   }
 
   /**

@@ -7,8 +7,16 @@
 import { bodyOf, FieldReader, typeOf } from '../wire/fields.ts'
 import { closeStatement, int32, message } from '../wire/messages.ts'
 import type { PooledServer, RequestHandlers } from './pooled-server.ts'
-import { canBeShared, FOREIGN, type PreparedStatement, type ServerStatement, standsFor } from './server-statements.ts'
+import {
+  canBeShared,
+  FOREIGN,
+  isUndescribed,
+  type PreparedStatement,
+  type ServerStatement,
+  standsFor,
+} from './server-statements.ts'
 import type { StatementChange } from './statement-effects.ts'
+import { preparedQuery } from './texts/sql-statements.ts'
 
 /** The memory for a statement, beside its text. */
 const STATEMENT_BYTES = 1024
@@ -24,6 +32,8 @@ const bytesOf = (statement: PreparedStatement | undefined): number =>
   statement === undefined
     ? 0
     : STATEMENT_BYTES + statement.sql.length + statement.types.length + (statement.columns?.length ?? 0)
+
+const readTypes = (description: Buffer): string => bodyOf(description).toString('latin1')
 
 /** Reads what PostgreSQL compares when it replans a statement: the name, type and modifier of each column. */
 function readColumns(description: Buffer): string {
@@ -44,6 +54,8 @@ function put<Value>(map: Map<string, Value>, name: string, value: Value | undefi
 export class PreparedStatements {
   /** Set when a statement that was prepared again has another result than its client knows. */
   hasChangedResult = false
+  /** Set while a statement from SQL's PREPARE may need `describe`. */
+  hasUndescribed = false
   readonly #reserve: (bytes: number) => void
   readonly #own = new Map<string, PreparedStatement>()
   /** The functions that undo the changes of the current batch, and how many of those changes the server has confirmed. */
@@ -107,15 +119,19 @@ export class PreparedStatements {
       server.send(message('B', PORTAL, '', Buffer.alloc(6)), HIDDEN)
       this.#sendOwn(server, message('E', PORTAL, int32(0)), name, entry)
       server.send(message('C', `P${PORTAL}`), HIDDEN)
-      return true
-    }
-    this.#sendOwn(server, raw('P', `${name}\0${statement.sql}\0${statement.types}`), name, entry)
-    if (!statement.columns) return true
+    } else this.#sendOwn(server, raw('P', `${name}\0${statement.sql}\0${statement.types}`), name, entry)
+    if (!statement.columns && (statement.source === 'protocol' || statement.types === NO_TYPES)) return true
+    let hasOtherTypes = false
     // The client would decode rows by the description that it has cached.
     const onResponse = (response: Buffer): void => {
-      if (typeOf(response) === 't' || readColumns(response) === statement.columns) return
-      server.statements.set(name, FOREIGN)
-      this.hasChangedResult = true
+      if (typeOf(response) === 't') hasOtherTypes = readTypes(response) !== statement.types
+      // PREPARE has inferred them again. A Parse message can state the original ones.
+      else if (hasOtherTypes && statement.source === 'sql')
+        this.#set(name, { ...statement, source: 'protocol', sql: preparedQuery(statement.sql) })
+      else if (readColumns(response) !== statement.columns) {
+        server.statements.set(name, FOREIGN)
+        this.hasChangedResult = true
+      }
     }
     server.send(raw('D', `S${name}\0`), { shows: 'errors', onResponse })
     return false
@@ -144,14 +160,33 @@ export class PreparedStatements {
     this.alignName(server, name)
     const entry = { statement, context: canBeShared(statement) ? context : undefined }
     server.send(request, { shows: 'all', onResponse: this.#change(server, name, statement, entry) })
-    if (VARYING_RESULT.test(statement.sql)) return
+    if (!VARYING_RESULT.test(statement.sql)) server.send(raw('D', `S${name}\0`), this.describing(name, 'errors'))
+  }
+
+  /** Returns the handlers for a Describe, which record the first description of a statement. */
+  describing(name: string, shows: RequestHandlers['shows']): RequestHandlers {
+    const statement = this.#own.get(name)
+    if (statement === undefined || statement.columns !== undefined || VARYING_RESULT.test(statement.sql))
+      return { shows }
     const onResponse = (response: Buffer): void => {
       const formerBytes = bytesOf(statement)
-      if (typeOf(response) === 't') statement.types = bodyOf(response).toString('latin1')
+      if (typeOf(response) === 't') statement.types = readTypes(response)
       else statement.columns = readColumns(response)
       if (this.#own.get(name) === statement) this.#reserve(bytesOf(statement) - formerBytes)
     }
-    server.send(raw('D', `S${name}\0`), { shows: 'errors', onResponse })
+    return { shows, onResponse }
+  }
+
+  /**
+   * Describes the statements from SQL's PREPARE, after their transaction: a failure would abort it.
+   * @returns false if one is invalid at the moment, so that only this connection knows its result
+   */
+  async describe(server: PooledServer): Promise<boolean> {
+    for (const [name, statement] of this.#own)
+      if (isUndescribed(statement)) server.send(raw('D', `S${name}\0`), this.describing(name, 'nothing'))
+    await server.sync().catch((error) => server.isClosed && Promise.reject(error))
+    this.hasUndescribed = false
+    return !this.#own.values().some(isUndescribed)
   }
 
   /** Sends a client's Close message. */
@@ -179,6 +214,7 @@ export class PreparedStatements {
       } as const
       this.#set(name, statement)
       server.statements.set(name, { statement, context: undefined })
+      this.hasUndescribed = true
       return
     }
     for (const name of change.tag === 'DEALLOCATE' ? [change.name] : this.allNames(server)) {

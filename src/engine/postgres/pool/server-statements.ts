@@ -31,6 +31,10 @@ const RELATIVE_TIME = /['$]\s*(?:now|today|tomorrow|yesterday)\b/i
 export const canBeShared = ({ source, sql }: PreparedStatement): boolean =>
   source === 'protocol' && sql.length <= SHARED_CHARS_MAX && !RELATIVE_TIME.test(sql)
 
+/** Whether a statement cannot be replayed, as a change of its result would go unnoticed. */
+export const isUndescribed = (statement: PreparedStatement | undefined): boolean =>
+  statement?.source === 'sql' && statement.columns === undefined
+
 /** Whether a server's statement behaves like a client's own. */
 export const standsFor = (
   { statement, context }: ServerStatement,

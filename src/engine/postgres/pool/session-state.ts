@@ -6,6 +6,7 @@ import type { Quoting } from '../wire/lexer.ts'
 import { message } from '../wire/messages.ts'
 import type { Outbox } from './outbox.ts'
 import type { PooledServer } from './pooled-server.ts'
+import { isUndescribed } from './server-statements.ts'
 import {
   CONSISTENCY_MODE,
   fromHex,
@@ -50,8 +51,11 @@ const SETTINGS_CHARS_MAX = 1 << 16
 /** The settings that change how the server reads constants. It replans by itself after changes of `search_path` and the role. */
 const PARSER_PARAMETERS = ['client_encoding', 'standard_conforming_strings', 'DateStyle', 'IntervalStyle', 'TimeZone']
 const PARSER_SETTINGS = ['array_nulls', 'lc_monetary', 'timezone_abbreviations', 'transform_null_equals', 'xmloption']
+const UNKNOWN_NAME = 'a setting whose name is not in the statement'
 const USES_SEQUENCE = /\b(?:insert|merge|copy|execute|call|nextval|setval)\b/i
 const CONSISTENCIES: readonly Consistency[] = ['off', 'eventual', 'session', 'global']
+
+export const INVALID_PREPARE = 'a prepared statement that is invalid'
 
 export const readSettings = (rows: readonly TextRow[]): Map<string, string> =>
   new Map(rows.flatMap(([kind, name, hex]) => (kind === 'setting' && hex !== null ? [[name!, fromHex(hex!)]] : [])))
@@ -72,8 +76,8 @@ export class SessionState {
   pin: string | undefined
   /** State that no reset removes: the connection is closed with the session. */
   #lastingState: string | undefined
-  /** State that the server cannot show, which lasts until DISCARD ALL. */
-  #unseenState: string | undefined
+  /** Set by the first use of a sequence under `PIN_SEQUENCES`. */
+  #hasSequenceState = false
   /** The effects of the current transaction; undefined: it has none. */
   #suspected: Suspected | undefined
   #parserContext: string | undefined
@@ -146,7 +150,7 @@ export class SessionState {
   #noteVariable(name = UNKNOWN_VARIABLES): void {
     if (this.variables.has(name) || this.#initial.predefined.has(name)) return
     const count = this.variables.size + (this.#suspected?.variables.size ?? 0)
-    if (!isSettingName(name) || count >= SETTINGS_MAX) this.#addVariables(new Set([UNKNOWN_VARIABLES]))
+    if (!isSettingName(name) || count >= SETTINGS_MAX) this.#addUnseenState(UNKNOWN_NAME)
     else if (name.includes('.')) this.#suspect().variables.add(name)
     else if (name === 'seed') {
       this.#lastingState ??= 'SET seed'
@@ -154,16 +158,18 @@ export class SessionState {
     }
   }
 
+  /** Such state may include custom variables, which can be neither listed nor removed. */
   #addUnseenState(cause: string): void {
-    if (cause !== PIN_SEQUENCES) this.#noteVariable()
-    if (this.#unseenState === undefined || this.#unseenState === PIN_SEQUENCES) this.#unseenState = cause
+    this.#addVariables(new Set([UNKNOWN_VARIABLES]))
+    this.#lastingState ??= cause
     if (this.pin === undefined) this.#suspect()
   }
 
   /** Called for each statement that is about to run. */
   noteSequences(sql: string): void {
-    if (this.#pinsSequences && this.#unseenState === undefined && USES_SEQUENCE.test(sql))
-      this.#addUnseenState(PIN_SEQUENCES)
+    if (!this.#pinsSequences || this.#hasSequenceState || !USES_SEQUENCE.test(sql)) return
+    this.#hasSequenceState = true
+    if (this.pin === undefined) this.#suspect()
   }
 
   /** Called for each statement with effects that is about to run. @param parameter returns the value of `$n` if it is known */
@@ -179,7 +185,7 @@ export class SessionState {
       this.#noteVariable(name)
       const { names } = this.#suspect()
       if (name !== undefined && isSettingName(name) && names.size < SETTINGS_MAX) names.add(name)
-      else this.#addUnseenState('a setting whose name is not in the statement')
+      else this.#addUnseenState(UNKNOWN_NAME)
     }
   }
 
@@ -189,7 +195,7 @@ export class SessionState {
   }
 
   onDiscardAll(): void {
-    this.#unseenState = undefined
+    this.#hasSequenceState = false
   }
 
   /**
@@ -217,9 +223,10 @@ export class SessionState {
       this.pin =
         error instanceof PoolError ? error.message : `state that cannot be read (${(error as BackendError).code})`
     }
-    if (this.#unseenState === PIN_SEQUENCES && !this.#pinsSequences) this.#unseenState = undefined
+    this.#hasSequenceState &&= this.#pinsSequences
     const privileged = this.settings.keys().find((name) => this.isPrivileged(name))
-    this.pin ??= this.#lastingState ?? this.#unseenState ?? (privileged && `the privileged setting ${privileged}`)
+    this.pin ??= this.#lastingState ?? (privileged && `the privileged setting ${privileged}`)
+    if (this.#hasSequenceState) this.pin ??= PIN_SEQUENCES
     return this.#checkConsistency(former)
   }
 
@@ -242,6 +249,7 @@ export class SessionState {
     const causes = rows.flatMap(([kind, cause]) => (kind === 'pin' ? cause : []))
     if (rows.some(([kind, , name]) => kind === 'prepared' && !server.statements.has(fromHex(name!))))
       causes.push('PREPARE in a routine')
+    if (server.statements.values().some(({ statement }) => isUndescribed(statement))) causes.push(INVALID_PREPARE)
     this.pin = causes.join(' and ') || undefined
   }
 

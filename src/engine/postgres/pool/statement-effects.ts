@@ -42,7 +42,7 @@ interface FoundEffects {
   variables: (string | number)[]
   /** State that the server can neither show nor reset. */
   lastingState?: string
-  /** The cause of state that the server cannot show, and that DISCARD ALL removes. */
+  /** The cause of unknown effects, such as on variables and prepared statements with any names. */
   unseenState?: string
   /** The prepared statements that it runs. */
   executes: string[]

@@ -105,6 +105,27 @@ export function bodyNeeds(body: string): Needs {
   return terms === undefined || writesOrLocks(terms) ? 'writer' : referencesOf(terms, false)
 }
 
+const CALLING_COMMANDS = wordSet('select values with insert update delete merge call perform')
+/** After other terms, a name with parentheses may be an alias or a table. */
+const BEFORE_CALL = wordSet(`( [ , select distinct perform call from join lateral using on where having by returning
+  and or not case when then else if return`)
+/** The unreserved words that can stand there too. */
+const NOT_CALLED = wordSet('conflict cube rollup operator materialized insert rows range groups if while assert perform return')
+
+/** Returns the names that the queries and DO blocks of a text call, including some reserved words. */
+export function callsIn(text: string): string[] {
+  return readBody(text, 'sql').fragments.flatMap(({ sql, words }) => {
+    const mayCall = words[0] !== 'copy' && (words.some((word) => CALLING_COMMANDS.has(word)) || sql.includes(':='))
+    const terms = (mayCall && !/^(?:create|alter|grant|revoke)$/.test(words[0]!) && termsOf(sql)) || []
+    const operands = terms.filter((term, at) => {
+      const { key = '' } = terms[at - (terms[at - 1]?.key === '.' ? 3 : 1)] ?? {}
+      return terms[at + 1]?.key === '(' && !NOT_CALLED.has(term.key) && (BEFORE_CALL.has(key) || OPERATOR.test(key))
+    })
+    const names = new Set(operands.map(({ name }) => name))
+    return [...nameUses(terms)].flatMap(({ name, place }) => (place === 'call' && names.has(name) ? name : []))
+  })
+}
+
 /** Returns the names in any statement or body, also in its DO blocks and dynamic SQL; the writer if it may use others. */
 export function namesIn(text: string): Needs {
   const { fragments, commands, isOpaque } = readBody(text, 'plpgsql', TEXT_LENGTH_MAX)

@@ -58,5 +58,9 @@ export function readSet({ words }: SqlStatement): { readonly name: string; reado
   return { name, isLocal: hasScope && words[1] === 'local' }
 }
 
+/** Returns the query of a PREPARE statement. No string precedes it, so the quoting does not matter. */
+export const preparedQuery = (prepare: string): string =>
+  prepare.slice(Iterator.from(lex(prepare, 'standard')).find(({ source }) => source.toLowerCase() === 'as')?.end)
+
 /** Returns the name by which the server knows a prepared statement. */
 export const statementName = (word = ''): string => word.slice(0, 63)
