@@ -19,6 +19,9 @@ export type Needs = 'writer' | readonly Reference[]
 /** Returns the needs of the objects that exist. */
 export type LookUp = (keys: readonly string[], query: CatalogQuery) => Promise<ReadonlyMap<string, Needs>>
 
+/** Collects the facts that decisions rely on, by their keys. */
+export type Basis = Map<string, Needs | 'missing'>
+
 interface Fact {
   readonly needs: Needs | 'missing'
   readonly askedAtMs: number
@@ -42,7 +45,11 @@ const DEPTH_MAX = 16
 const ENTRIES_MAX = 100_000
 
 /** @returns whether all only read, or else the keys whose facts are needed to tell */
-function walk(roots: readonly Reference[], factOf: (key: string) => Fact | undefined): boolean | string[] {
+function walk(
+  roots: readonly Reference[],
+  factOf: (key: string) => Fact | undefined,
+  basis?: Basis,
+): boolean | string[] {
   const lists = new Set([roots])
   const unknown = new Set<string>()
   for (const references of lists)
@@ -54,6 +61,7 @@ function walk(roots: readonly Reference[], factOf: (key: string) => Fact | undef
       }
       fact.isUsed = true
       const { needs } = fact
+      if (basis?.has(key) === false) basis.set(key, needs)
       if (needs === 'writer' || (needs === 'missing' && isRequired)) return false
       if (needs !== 'missing' && needs.length > 0) lists.add(needs)
     }
@@ -78,17 +86,17 @@ export class CatalogCache {
   }
 
   /** @returns undefined if the catalog has to be asked */
-  known(scopeName: string, needs: Needs): boolean | undefined {
+  known(scopeName: string, needs: Needs, basis?: Basis): boolean | undefined {
     if (needs === 'writer') return false
     if (needs.length === 0) return true
     const scope = this.#scopes.get(scopeName)
     const nowMs = this.#nowMs()
     if (scope === undefined || nowMs - scope.refreshedAtMs >= REFRESH_MS) return undefined
-    const result = walk(needs, (key) => since(scope.facts.get(key), nowMs - FACT_AGE_MS_MAX))
+    const result = walk(needs, (key) => since(scope.facts.get(key), nowMs - FACT_AGE_MS_MAX), basis)
     return typeof result === 'boolean' ? result : undefined
   }
 
-  async classify(scopeName: string, needs: Needs, query: CatalogQuery): Promise<boolean> {
+  async classify(scopeName: string, needs: Needs, query: CatalogQuery, basis?: Basis): Promise<boolean> {
     if (needs === 'writer') return false
     const askedAtMs = this.#nowMs()
     const found = new Map<string, Fact>()
@@ -96,7 +104,7 @@ export class CatalogCache {
       found.get(key) ?? since(this.#scopes.get(scopeName)?.facts.get(key), askedAtMs - FACT_AGE_MS_MAX)
     let due = this.#takeDueKeys(scopeName, askedAtMs)
     for (let depth = 0; depth <= DEPTH_MAX; depth++) {
-      const result = walk(needs, factOf)
+      const result = walk(needs, factOf, basis)
       if (typeof result === 'boolean' && due.length === 0) return result
       const keys = [...new Set(typeof result === 'boolean' ? due : [...result, ...due])]
       due = []

@@ -1,4 +1,4 @@
-// e2e: 25 s, always
+// e2e: 30 s, always
 /** Session state that functions change, compared with a direct connection. `BOREALIS_PLAIN_VERSION` selects the version. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
@@ -228,6 +228,80 @@ describe('DDL that has just bypassed the pool', () => {
         if (mode === 'read-write') await takeOver(other)
         assert.deepEqual([await outcome(client, TENANT), await outcome(other, TENANT)], ['b', 'o'])
       })
+
+  describe('loses no write behind an exception handler', () => {
+    before(() =>
+      asSuperuser(`SET ROLE app; CREATE TABLE visits ();
+        ${plpgsql('FUNCTION visit() RETURNS text', `INSERT INTO visits DEFAULT VALUES; RETURN 'kept'; EXCEPTION WHEN OTHERS THEN RETURN 'lost'`)}`),
+    )
+    const secured = (table: string) => `ALTER TABLE ${table} ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY`
+    const stable = (name: string, body: string) =>
+      `CREATE OR REPLACE FUNCTION ${name}() RETURNS text STABLE LANGUAGE sql AS $$SELECT ${body}$$`
+
+    /** Passes a client whose pool has cached that `sql` only reads. */
+    async function withStaleRouting(
+      create: string,
+      sql: string,
+      change: string,
+      use: (client: pg.Client) => Promise<void>,
+    ) {
+      await asSuperuser(`SET ROLE app; TRUNCATE visits; ${create}`)
+      await servers.catchUp()
+      await using fresh = await servers.startPool(1)
+      await using client = await connect(fresh.at('split'))
+      for (const each of [sql, sql]) await client.query(each)
+      assert.ok((await fresh.report()).endpoints.every(({ counters }) => counters.forwardedStatements === 0))
+      await asSuperuser(`SET ROLE app; ${change}`)
+      await servers.catchUp()
+      await use(client)
+    }
+    const visits = async () => (await asSuperuser('TABLE visits')).length
+
+    for (const [what, create, sql, change] of [
+      [
+        'function',
+        `${stable('inner_f', `''`)}; ${stable('outer_f', 'inner_f()')}`,
+        'SELECT outer_f()',
+        stable('inner_f', 'visit()'),
+      ],
+      ['view', `CREATE VIEW v AS SELECT '' t`, 'TABLE v', 'CREATE OR REPLACE VIEW v AS SELECT visit() t'],
+      [
+        'policy',
+        `CREATE TABLE s AS SELECT 'kept' t; ${secured('s')}`,
+        'TABLE s',
+        'CREATE POLICY p ON s USING (t = visit())',
+      ],
+    ] as const)
+      it(`of a ${what}`, () =>
+        withStaleRouting(create, sql, change, async (client) =>
+          assert.deepEqual([await outcome(client, sql), await visits()], ['kept', 1]),
+        ))
+
+    // On a slow machine, the cache expires first, and the write succeeds.
+    it('but fails a statement whose result has been streamed', () => {
+      const sql = `SELECT long_f(), repeat('x', 500000)`
+      return withStaleRouting(stable('long_f', `''`), sql, stable('long_f', 'visit()'), async (client) => {
+        assert.match(`${(await outcome(client, sql)).slice(0, 5)} ${await visits()}`, /^(?:40001 0|kept, 1)$/)
+        assert.match(await outcome(client, sql), /^kept/)
+      })
+    })
+
+    it('but ends a session whose plain table has become a view', () =>
+      withStaleRouting(
+        'CREATE TABLE w ()',
+        'TABLE w',
+        'DROP TABLE w; CREATE VIEW w AS SELECT visit()',
+        async (client) => {
+          const results = [await outcome(client, 'TABLE w'), await outcome(client, `SELECT ${ON_WRITER}`)]
+          assert.match(`${results}`, /^(?:lost,(?:08006|closed)|kept,true)$/)
+        },
+      ))
+
+    it('and keeps a session whose table was dropped', () =>
+      withStaleRouting('CREATE TABLE gone ()', 'TABLE gone', 'DROP TABLE gone', async (client) =>
+        assert.equal(await outcome(client, `SELECT ${ON_WRITER}`), 'true'),
+      ))
+  })
 
   it('loses no setting that a reader has made', async () => {
     await using client = await surprised(pool.at('forward'), READ, () => define(SETS))

@@ -38,7 +38,8 @@ const SCHEMA = `
   CREATE OPERATOR <*> (LEFTARG = int, RIGHTARG = int, FUNCTION = hides_twice);
   CREATE AGGREGATE writing_sum(int) (SFUNC = hides_twice, STYPE = int);
   CREATE AGGREGATE plain_sum(int) (SFUNC = int4pl, STYPE = int);
-  CREATE DOMAIN audited AS int CHECK (writes() > 0);
+  CREATE FUNCTION undeclared() RETURNS int LANGUAGE sql AS 'SELECT 1';
+  CREATE DOMAIN audited AS int CHECK (undeclared() > 0);
   CREATE DOMAIN audited_too AS audited;
   CREATE TYPE audited_row AS (a audited[]);
   CREATE DOMAIN positive AS int CHECK (VALUE > 0);
@@ -187,6 +188,17 @@ for (const major of someOf(INSTALLABLE_MAJORS))
       await rolledBack(`${cast} AS IMPLICIT`, () => expectAll(['SELECT abs(t) FROM t'], false))
       await rolledBack('CREATE OPERATOR ~~ (LEFTARG = int, RIGHTARG = int, FUNCTION = hides_twice)', () =>
         expectAll(['SELECT 1 LIKE 2'], false),
+      )
+    })
+
+    it('follows domains and operator classes that a statement does not name', async () => {
+      await rolledBack('CREATE DOMAIN logged AS int CHECK (hides() > 0); CREATE TABLE l (n logged)', () =>
+        expectAll([`SELECT json_populate_record(l, '{"n": 1}') FROM l`, 'SELECT $1'], false),
+      )
+      await rolledBack(
+        `CREATE FUNCTION compare(point, point) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT writes()';
+        CREATE OPERATOR CLASS ordered DEFAULT FOR TYPE point USING btree AS OPERATOR 1 <<, OPERATOR 3 ~=, FUNCTION 1 compare`,
+        () => expectAll(['SELECT point(id, n) FROM t ORDER BY 1'], false),
       )
     })
 

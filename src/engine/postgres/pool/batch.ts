@@ -79,6 +79,8 @@ export class Batch {
   readonly onlyReads: boolean
   /** Whether running it twice does no harm. */
   isHarmless: boolean
+  /** The progress of `verify` in `routed-reads.ts`; undefined: it needs none. */
+  verification: 'due' | 'running' | 'passed' | 'failed' | undefined
   /** Copies of its messages, for as long as it may have to be retried. */
   #copies: Buffer[] | undefined = []
   #keptCopies = 0
@@ -104,7 +106,7 @@ export class Batch {
   }
 
   get isComplete(): boolean {
-    return this.#stage === 'ended' && this.server.isReady
+    return this.#stage === 'ended' && this.server.isReady && this.verification !== 'running'
   }
 
   /** Whether it has asked for responses that have not arrived. Otherwise it waits for its client. */

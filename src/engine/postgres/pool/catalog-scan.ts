@@ -18,7 +18,7 @@ const BODIES_PER_QUERY = 50
 
 const USERS = `oid >= ${FIRST_USER_OID}`
 const OTHER_SOURCES = [
-  ...'rewrite policy attrdef constraint trigger operator cast event_trigger'
+  ...'rewrite policy attrdef constraint trigger operator cast amproc event_trigger'
     .split(' ')
     .map((name) => `pg_${name} WHERE ${USERS}`),
   `pg_class WHERE ${USERS} AND relpersistence <> 't'`,

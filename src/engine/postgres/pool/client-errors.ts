@@ -41,6 +41,20 @@ export const stateLost = (): BackendError =>
     H: 'Reconnect, and set the state again.',
   })
 
+export const unverifiedRead = (): BackendError =>
+  new BackendError({
+    C: '40001',
+    M: 'a function, view or policy may have changed while this statement ran on a reader, where it could not write',
+    H: 'Retry the statement.',
+  })
+
+export const writeLost = (): BackendError =>
+  new BackendError({
+    C: '08006',
+    M: 'terminating connection because a recent query ran on a reader, and concurrent DDL has made it write',
+    H: 'Reconnect. The query has written nothing.',
+  })
+
 export function encodeError(severity: 'ERROR' | 'FATAL', error: unknown): Buffer {
   const { S: _translated, V: _severity, ...fields } = fieldsOf(error)
   return encodeErrorResponse({ S: severity, V: severity, ...fields })

@@ -12,13 +12,14 @@ import { HEADER_BYTES, sizeAt, typeAt } from '../wire/fields.ts'
 import { readyForQuery, SYNC, type TransactionStatus } from '../wire/messages.ts'
 import { Batch, type BatchContext, type Verdict } from './batch.ts'
 import { PREVIEW_BYTES_MAX, previewBatch } from './batch-preview.ts'
-import { encodeError, loginExpired } from './client-errors.ts'
+import { encodeError, loginExpired, unverifiedRead } from './client-errors.ts'
 import { Forwarding, forgetDefinitions } from './forwarding.ts'
 import { IndirectEffects } from './indirect-effects.ts'
 import { Lease, type Tenant } from './lease.ts'
 import { Outbox } from './outbox.ts'
 import { HandoverFailed, type PooledServer } from './pooled-server.ts'
 import { PreparedStatements } from './prepared-statements.ts'
+import { verify } from './routed-reads.ts'
 import { INVALID_PREPARE, type InitialState, SessionState } from './session-state.ts'
 import { ANY_STATE, type Effects } from './statement-effects.ts'
 
@@ -43,6 +44,8 @@ const DRAIN_MS_MAX = 10_000
 /** A client whose messages take longer lets the others have a turn. A short read has too few messages to be worth timing. */
 const TURN_MS_MAX = 10
 const SHORT_READ_BYTES = 512
+/** A result up to this size waits for its verification, so that the writer can still replace it. */
+const HELD_BYTES_MAX = 1 << 16
 const RETRIES_MAX = 3
 /** The errors of a reader that the writer would not give: read-only, not supported or not possible in recovery, and conflicts. */
 const READER_ERRORS = new Set(['25006', '0A000', '55000', '40001'])
@@ -162,7 +165,9 @@ export class ClientSession implements PooledSession, Tenant, BatchContext {
 
   #flushResponses(): void {
     if (this.responses.isEmpty) return
-    this.#batch?.giveUpRetry()
+    const batch = this.#batch
+    if (batch?.verification !== undefined && batch.copies !== undefined && this.responses.keep(HELD_BYTES_MAX)) return
+    batch?.giveUpRetry()
     this.responses.flush(this.#channel)
   }
 
@@ -183,6 +188,8 @@ export class ClientSession implements PooledSession, Tenant, BatchContext {
 
   #followServer(): void {
     const batch = this.#batch
+    if (batch?.verification === 'due' && this.#isBatchComplete && batch.server.errorCode === undefined)
+      void this.#verify(batch)
     if (batch !== undefined && this.#canRetry(batch)) this.#retry(batch)
     else if (batch !== undefined && this.#isBatchComplete) this.#complete(batch)
     const error = this.#lease.server?.endedBy
@@ -192,13 +199,22 @@ export class ClientSession implements PooledSession, Tenant, BatchContext {
     this.#lease.release()
   }
 
+  async #verify(batch: Batch): Promise<void> {
+    batch.verification = 'running'
+    const isCurrent = await verify(batch.server, this.#forwarding!.routed!.basis!).catch(() => undefined)
+    if (isCurrent === false) forgetDefinitions()
+    batch.verification = isCurrent ? 'passed' : 'failed'
+    this.advance()
+  }
+
   /** A batch is sent again only if the server has skipped it, or if it changes nothing. */
-  #canRetry({ server, copies, isHarmless, onlyReads }: Batch): boolean {
+  #canRetry({ server, copies, isHarmless, onlyReads, verification }: Batch): boolean {
     const { endedBy, errorCode } = server
     if (copies === undefined || this.#retries === RETRIES_MAX) return false
     if (endedBy instanceof HandoverFailed) return this.state.pin === undefined
     // An administrator may have terminated the backend because of this very query.
     if (endedBy !== undefined) return isHarmless && !(onlyReads && endedBy instanceof BackendError)
+    if (verification === 'failed') return isHarmless
     if (!isHarmless || !onlyReads || errorCode === undefined) return false
     return READER_ERRORS.has(errorCode) || (this.#client.mode === 'split' && LAG_ERRORS.has(errorCode))
   }
@@ -213,11 +229,14 @@ export class ClientSession implements PooledSession, Tenant, BatchContext {
     this.#become('idle')
   }
 
-  #complete({ server, completed }: Batch): void {
+  #complete({ server, completed, verification }: Batch): void {
     const { status } = server.exchange
     const { state } = this
     this.statements.settle(false)
     this.#forwarding?.afterBatch(status, completed)
+    if (verification === 'failed') this.responses.add(encodeError('ERROR', unverifiedRead()))
+    const routed = this.#forwarding?.routed
+    if (routed !== undefined) this.indirect.noteReads(routed, verification === 'passed')
     this.indirect.endBatch(server.errorCode)
     const check = status === 'I' ? this.indirect.endTransaction(server, state.mayHaveChangedDefinitions) : undefined
     if (status !== 'I' || server.errorCode !== undefined) state.doubtSettings()
@@ -379,7 +398,9 @@ export class ClientSession implements PooledSession, Tenant, BatchContext {
     // Without a server, such as after its loss, the batch starts again.
     if (server === undefined) return void this.#become('idle')
     const guard = this.#forwarding?.guardFor(server, this.statements)
-    this.#become('running', new Batch(server, this, this.#forwarding?.reads !== undefined, guard))
+    const batch = new Batch(server, this, this.#forwarding?.reads !== undefined, guard)
+    if (this.#forwarding?.routed?.basis !== undefined) batch.verification = 'due'
+    this.#become('running', batch)
   }
 
   async #prepare(findServer: () => Promise<unknown>): Promise<void> {

@@ -16,7 +16,7 @@ const OWN_SETTINGS = ['statement_timeout = 0', 'lock_timeout = 0', 'search_path 
   .map((setting) => `SET LOCAL ${setting}; `)
   .join('')
 
-const withOwnSettings =
+export const withOwnSettings =
   (query: CatalogQuery): CatalogQuery =>
   (sql) =>
     query(inTransaction(OWN_SETTINGS + sql))

@@ -5,6 +5,7 @@
  */
 import { isAscii } from 'node:buffer'
 import { type Consistency, type PoolClient, PoolError, type ServerRole } from '../../interface/pool-protocol.ts'
+import type { Basis } from '../../pooling/catalog-cache.ts'
 import { route } from '../../pooling/routing.ts'
 import type { TransactionStatus } from '../wire/messages.ts'
 import type { Step } from './batch-preview.ts'
@@ -14,6 +15,7 @@ import type { PooledServer } from './pooled-server.ts'
 import type { PreparedStatements } from './prepared-statements.ts'
 import { ReaderPosition } from './reader-position.ts'
 import { ReadClassifier } from './reads/read-classifier.ts'
+import { EMPTY_QUERY, type RoutedReads, usesCode } from './routed-reads.ts'
 import type { SessionState } from './session-state.ts'
 import { SnapshotGuard } from './snapshot-guard.ts'
 import { type Effects, effectsOf } from './statement-effects.ts'
@@ -46,6 +48,10 @@ const FAILING_QUERY = `SELECT 'the transaction has failed'::pg_catalog.int4`
 export class Forwarding {
   /** The steps of the current batch, if it was found to read. */
   reads: readonly Step[] | undefined
+  /** Set if the current batch runs queries on a reader that could write on the writer. */
+  routed: RoutedReads | undefined
+  /** The classifiers' scope, which changes with the catalog of the session's reader. */
+  #scope: { readonly name: string; readonly versions: string }
   #transaction: Transaction = { is: 'none' }
   #startMs = 0
   readonly #position: ReaderPosition
@@ -57,6 +63,7 @@ export class Forwarding {
     this.#client = client
     this.#lease = lease
     this.#state = state
+    this.#scope = { name: lease.login.key, versions: '' }
     this.#position = new ReaderPosition(client, lease)
   }
 
@@ -79,6 +86,7 @@ export class Forwarding {
   /** Starts a batch. @returns its server, unless that takes `prepare` */
   fixedRole(): ServerRole | undefined {
     this.reads = undefined
+    this.routed = undefined
     this.#startMs = performance.now()
     const role = this.#route
     if (role === 'by-statement' || this.#transaction.is === 'movable') return undefined
@@ -113,7 +121,7 @@ export class Forwarding {
     const endsPin = (sql: string): boolean => effectsOf(sql, this.#state.quoting).traits.has('releases')
     const mayWrite = ({ kind, sql }: Step): boolean =>
       (kind === 'query' || kind === 'other') && !/^(?:fetch|move)\b/i.test(sql) && !endsPin(sql)
-    if (steps !== 'unknown' && (await this.#areReads(steps.filter(mayWrite), steps.some(mayWrite)))) return
+    if (steps !== 'unknown' && (await this.#areReads(steps, steps.filter(mayWrite), steps.some(mayWrite)))) return
     // The client's transaction has to fail too.
     await this.#lease.server?.query(FAILING_QUERY).catch(() => {})
     throw cannotForward(`the session is pinned to the reader by ${this.#state.pin}`)
@@ -163,7 +171,7 @@ export class Forwarding {
     // SET ROLE needs the reader to know the role.
     const needsData = steps.some(({ kind }) => kind !== 'end' && kind !== 'show') && status !== 'E'
     try {
-      return await this.#areReads(queries, needsData)
+      return await this.#areReads(steps, queries, needsData)
     } catch (error) {
       if (error instanceof PoolError) throw error
       return false
@@ -182,23 +190,50 @@ export class Forwarding {
   }
 
   /** Borrows the reader, unless the text alone shows a write. */
-  async #areReads(queries: readonly Step[], needsData: boolean): Promise<boolean> {
+  async #areReads(steps: readonly Step[], queries: readonly Step[], needsData: boolean): Promise<boolean> {
     const state = this.#state
-    const scope = this.#lease.login.key
     const classifier = this.#standsForWriter ? CLASSIFIERS.hidden : CLASSIFIERS.reads
     const texts = new Set<string>()
+    const basis: Basis = new Map()
+    let isKnown = true
     for (const { sql } of queries) {
       const bytes = Buffer.from(sql, 'latin1')
       const isReadable =
         state.quoting === 'standard' && (isAscii(bytes) || state.parameters.get('client_encoding') === 'UTF8')
-      const isRead = isReadable && classifier.known(scope, bytes.toString())
+      const text = bytes.toString()
+      const isRead = isReadable && classifier.known(this.#scope.name, text, basis)
       if (isRead === false) return false
-      if (isRead === undefined) texts.add(bytes.toString())
+      isKnown &&= isRead === true
+      texts.add(text)
     }
     if (needsData && !(await this.#catchUp())) return false
     const reader = await this.#lease.acquire('reader')
-    for (const text of texts) if (!(await classifier.classify(scope, text, (sql) => reader.query(sql)))) return false
+    const { versions } = reader.catalog.scan
+    if (!isKnown || versions !== this.#scope.versions) {
+      this.#scope = { name: this.#lease.login.key + versions, versions }
+      basis.clear()
+      for (const text of texts)
+        if (!(await classifier.classify(this.#scope.name, text, (sql) => reader.query(sql), basis))) return false
+    }
+    if (reader.target.role !== 'reader' || !this.#hasAutocommitQuery(steps)) return true
+    const verifies = usesCode(basis)
+    // Only a batch outside of transaction blocks can be verified and retried.
+    if (verifies && steps.some(({ kind }) => kind === 'begin' || kind === 'end')) return false
+    this.routed = verifies
+      ? { queries: [EMPTY_QUERY], versions, basis }
+      : { queries: [...texts], versions, basis: undefined }
     return true
+  }
+
+  /** A transaction block on a reader is read-only, so it could not write on the writer either. */
+  #hasAutocommitQuery(steps: readonly Step[]): boolean {
+    let isInBlock = this.#transaction.is !== 'none'
+    for (const { kind, runs } of steps) {
+      if (runs === 'no') continue
+      if (kind === 'query' && !isInBlock) return true
+      if (kind === 'begin' || kind === 'end') isInBlock = kind === 'begin'
+    }
+    return false
   }
 
   async #moveToWriter(status: TransactionStatus): Promise<void> {

@@ -5,9 +5,11 @@
  * Hot path of `npm run bench -- pool`.
  */
 import { type CatalogScan, routineNames } from './catalog-scan.ts'
+import { stateLost, writeLost } from './client-errors.ts'
 import type { DatabaseCatalog } from './database-catalog.ts'
 import type { PooledServer } from './pooled-server.ts'
 import { callsIn } from './reads/statement-needs.ts'
+import { audit, type RoutedReads } from './routed-reads.ts'
 import type { StatefulNames } from './stateful-names.ts'
 import { ANY_STATE, type Effects, joinEffects, NO_EFFECTS } from './statement-effects.ts'
 import { ANY_NAME } from './texts/routine-bodies.ts'
@@ -43,7 +45,16 @@ interface Transaction {
   chars: number
   newCalls: NewCalls | undefined
   endedMs: number
+  /** Whether it is certain to have only read. */
+  isVerified: boolean
+  readonly reads: Omit<RoutedReads, 'basis'>[]
 }
+
+/** A read defines only the variables in the SET clauses of its functions, whose names are constant. */
+const effectsOfRead = ({ variables }: Effects): Effects =>
+  variables.length === 0
+    ? NO_EFFECTS
+    : { ...NO_EFFECTS, variables: variables.filter((name) => typeof name === 'string') }
 
 /** Returns the effects that a transaction has by `names`, and did not have by the names at its start. */
 function gainedEffects({ scan, texts, chars }: Transaction, names: StatefulNames): Effects {
@@ -61,6 +72,8 @@ export class IndirectEffects {
   /** The oldest first. All have run on one connection. */
   readonly #unchecked: Transaction[] = []
   #uncheckedChars = 0
+  /** The reads of checked transactions that were concurrent with DDL. */
+  readonly #unaudited = new Set<string>()
 
   /** @param onDefinitions called when DDL has changed a definition that the session depends on */
   constructor(onEffects: (effects: Effects) => void, onDefinitions: () => void) {
@@ -69,7 +82,7 @@ export class IndirectEffects {
   }
 
   get hasUnchecked(): boolean {
-    return this.#unchecked.length > 0
+    return this.#unchecked.length > 0 || this.#unaudited.size > 0
   }
 
   #report(effects: Effects): void {
@@ -81,11 +94,16 @@ export class IndirectEffects {
     if (CALLS_NO_FUNCTION.test(sql)) return
     const text = traits.has('any-relation') ? `${sql} ${ANY_NAME}` : sql
     const effects = catalog.names.effectsOf(text)
-    if (!isRead) this.#report(effects)
-    // A read defines only the variables in the SET clauses of its functions, whose names are constant.
-    else if (effects.variables.length > 0)
-      this.#report({ ...NO_EFFECTS, variables: effects.variables.filter((name) => typeof name === 'string') })
-    this.#transaction ??= { scan: catalog.scan, texts: [], chars: TRANSACTION_CHARS, newCalls: undefined, endedMs: 0 }
+    this.#report(isRead ? effectsOfRead(effects) : effects)
+    this.#transaction ??= {
+      scan: catalog.scan,
+      texts: [],
+      chars: TRANSACTION_CHARS,
+      newCalls: undefined,
+      endedMs: 0,
+      isVerified: false,
+      reads: [],
+    }
     const transaction = this.#transaction
     if (text === '' || text === transaction.texts.at(-1)) return
     transaction.chars += text.length
@@ -99,6 +117,12 @@ export class IndirectEffects {
       calls.words.add(match[1])
     }
     calls?.sent.push(...callsIn(sql).filter((name) => PLAIN_NAME.test(name) && !name.includes(ANY_NAME)))
+  }
+
+  noteReads({ queries, versions }: RoutedReads, isVerified: boolean): void {
+    if (this.#transaction === undefined) return
+    this.#transaction.isVerified = isVerified
+    this.#transaction.reads.push({ queries, versions })
   }
 
   endBatch(errorCode = ''): void {
@@ -129,7 +153,7 @@ export class IndirectEffects {
     this.#uncheckedChars += transaction.chars
     this.#searchAgain(catalog)
     const isUrgent = hasRunDdl || transaction.newCalls !== undefined || this.#uncheckedChars > KEPT_CHARS_MAX
-    if (!isUrgent && !catalog.isDue) return undefined
+    if (!isUrgent && this.#unaudited.size === 0 && !catalog.isDue) return undefined
     return async () => {
       await this.check(server)
       const { newCalls, scan, endedMs } = transaction
@@ -140,12 +164,16 @@ export class IndirectEffects {
 
   /**
    * Reports the remaining effects of all unchecked transactions.
-   * @param server has run them @returns whether it has found any @throws Error if `server` has ended
+   * @param server has run them @returns whether it has found any @throws Error if `server` has ended, or a write may be lost
    */
   async check(server: PooledServer): Promise<boolean> {
     const failure = await server.checkCatalog(this.#unchecked.at(-1)?.endedMs ?? 0)
-    if (failure === undefined) return this.#searchAgain(server.catalog)
-    this.#take(this.#unchecked.length)
+    if (failure === undefined) {
+      const hasGained = this.#searchAgain(server.catalog)
+      if (!(await this.#audit(server))) throw writeLost()
+      return hasGained
+    }
+    this.#take(this.#unchecked.length, server.catalog.scan)
     this.#onDefinitions()
     this.#report({ ...NO_EFFECTS, unseenState: `a catalog that cannot be read (${failure.code})` })
     return true
@@ -153,19 +181,31 @@ export class IndirectEffects {
 
   /**
    * Checks the transactions of a connection that has been closed.
-   * @returns whether they may have left state there @throws Error if `server` has ended too
+   * @returns the error that ends the session, if state or a write may be lost @throws Error if `server` has ended too
    */
-  async checkElsewhere(server: PooledServer): Promise<boolean> {
+  async checkElsewhere(server: PooledServer): Promise<Error | undefined> {
     const failure = await server.checkCatalog(this.#unchecked.at(-1)?.endedMs ?? 0)
     const { versions, names } = server.catalog.scan
     const hasGained = (each: Transaction): boolean =>
-      each.scan.versions !== versions && gainedEffects(each, names) !== NO_EFFECTS
-    return this.#take(this.#unchecked.length).some(hasGained) || failure !== undefined
+      !each.isVerified && each.scan.versions !== versions && gainedEffects(each, names) !== NO_EFFECTS
+    if (this.#take(this.#unchecked.length, server.catalog.scan).some(hasGained) || failure !== undefined)
+      return stateLost()
+    return (await this.#audit(server)) ? undefined : writeLost()
   }
 
-  #take(count: number): Transaction[] {
+  async #audit(server: PooledServer): Promise<boolean> {
+    const hasPassed = await audit(server, this.#unaudited)
+    this.#unaudited.clear()
+    return hasPassed
+  }
+
+  #take(count: number, scan: CatalogScan): Transaction[] {
     const taken = this.#unchecked.splice(0, count)
-    for (const { chars } of taken) this.#uncheckedChars -= chars
+    for (const { chars, reads } of taken) {
+      this.#uncheckedChars -= chars
+      for (const { versions, queries } of reads)
+        if (versions !== scan.versions) for (const sql of queries) this.#unaudited.add(sql)
+    }
     return taken
   }
 
@@ -175,9 +215,10 @@ export class IndirectEffects {
     while (count < this.#unchecked.length && this.#unchecked[count]!.endedMs <= checkedAtMs) count++
     if (count === 0) return false
     let hasGained = false
-    for (const transaction of this.#take(count)) {
+    for (const transaction of this.#take(count, scan)) {
       if (transaction.scan.versions === scan.versions) continue
-      const gained = gainedEffects(transaction, scan.names)
+      const effects = gainedEffects(transaction, scan.names)
+      const gained = transaction.isVerified ? effectsOfRead(effects) : effects
       hasGained ||= gained !== NO_EFFECTS
       // The definition that has run may have been replaced again.
       this.#report(joinEffects(ANY_STATE, gained))

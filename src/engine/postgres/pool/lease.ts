@@ -130,9 +130,11 @@ export class Lease implements ServerBorrower {
     const { indirect } = this.#session
     try {
       const hasLostServer = indirect.hasUnchecked && (this.server ?? this.#attached) === undefined
-      if (hasLostServer && (await indirect.checkElsewhere(server))) this.#session.end(stateLost())
+      const loss = hasLostServer ? await indirect.checkElsewhere(server) : undefined
+      if (loss !== undefined) this.#session.end(loss)
       return !this.#isClosed
-    } catch {
+    } catch (error) {
+      if (!server.isClosed) this.#session.end(error)
       this.#client.discard(server)
       return false
     }

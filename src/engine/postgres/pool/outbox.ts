@@ -31,6 +31,14 @@ export class Outbox {
     else this.add(message)
   }
 
+  /** Copies the parts, so that they outlast their buffers. @returns false if they are longer than `bytesMax` */
+  keep(bytesMax: number): boolean {
+    if (this.#parts.reduce((sum, { start, end }) => sum + end - start, 0) > bytesMax) return false
+    const bytes = Buffer.concat(this.#parts.map((part) => part.bytes.subarray(part.start, part.end)))
+    this.#parts = [{ bytes, start: 0, end: bytes.length }]
+    return true
+  }
+
   clear(): void {
     this.#parts = []
   }

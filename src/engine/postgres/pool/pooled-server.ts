@@ -21,7 +21,7 @@ import { sendCancelRequest } from '../wire/startup-requests.ts'
 import type { DatabaseCatalog } from './database-catalog.ts'
 import type { LoggedInServer } from './login/client-login.ts'
 import { Outbox } from './outbox.ts'
-import { FOREIGN, type ServerStatement, surplusStatements } from './server-statements.ts'
+import { FOREIGN, INTERNAL, type ServerStatement, surplusStatements } from './server-statements.ts'
 import {
   type Handover,
   handoverStatements,
@@ -159,6 +159,22 @@ export class PooledServer implements ServerConnection {
   query(sql: string): Promise<TextRow[]> {
     this.statements.delete('')
     return this.#untilReady(message('Q', Buffer.from(`${OWN}${sql}\0`, 'latin1')))
+  }
+
+  /** Runs a frequent query of the pool between transactions, and keeps its plan. */
+  async queryPrepared(name: string, sql: string, parameters: TextRow): Promise<TextRow[]> {
+    const { statements } = this
+    if (statements.get(name) !== INTERNAL) {
+      this.send(closeStatement(name), { shows: 'nothing', onResponse: () => statements.delete(name) })
+      const parse = new MessageWriter().parse(name, OWN + sql).finish()
+      this.send(parse, { shows: 'nothing', onResponse: () => statements.set(name, INTERNAL) })
+    }
+    const rows: TextRow[] = []
+    const onResponse = (response: Buffer) => typeOf(response) === 'D' && rows.push(readRow(response))
+    this.send(new MessageWriter().bind(name, parameters).finish(), HIDDEN)
+    this.send(new MessageWriter().execute().finish(), { shows: 'nothing', onResponse })
+    await this.sync()
+    return rows
   }
 
   /** Calls `DatabaseCatalog.check` between transactions. @returns the server's error @throws Error if the connection has ended */

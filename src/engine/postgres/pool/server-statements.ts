@@ -22,6 +22,9 @@ export interface ServerStatement {
 /** Stands for a name that is taken by a statement of no use to any client. */
 export const FOREIGN: ServerStatement = { statement: undefined, context: undefined }
 
+/** Stands for a statement of the pool, which outlasts handovers. */
+export const INTERNAL: ServerStatement = { statement: undefined, context: '' }
+
 /** Each statement that a connection keeps for later clients costs the server memory, and each handover a microsecond. */
 const SHARED_MAX = 200
 const SHARED_CHARS_MAX = 16_384

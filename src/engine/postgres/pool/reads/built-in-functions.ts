@@ -26,5 +26,12 @@ export const WRONG_ON_READER = new RegExp(
     query_to_xml.* ts_stat ts_rewrite ${RUNS_QUERIES}`),
 )
 
+/** The functions that write or lock. */
+export const WRITING = new RegExp(
+  anyOf(
+    'nextval setval pg_notify lo_(creat|from|put|unlink|import|trunc).* lowrite pg_(try_)?advisory_.* query_to_xml.*',
+  ),
+)
+
 /** Functions that use the writer's transaction ids, or run queries that their arguments name. */
 export const STABLE_ON_WRITER = anyOf(`txid_current.* pg_current_xact_id.* pg_current_snapshot ${RUNS_QUERIES}`)

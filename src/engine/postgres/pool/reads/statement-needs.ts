@@ -99,6 +99,13 @@ export function statementNeeds(sql: string): Needs {
   return query === undefined ? 'writer' : referencesOf(query, true)
 }
 
+/** Returns the names in a plain read that has run. Its tables may be gone by now, and its fields were columns. */
+export function pastReadNeeds(sql: string): Needs {
+  const needs = statementNeeds(sql)
+  if (needs === 'writer') return needs
+  return needs.flatMap(({ key }) => (key.startsWith('field ') ? [] : { key, isRequired: false }))
+}
+
 /** Reads the body of a non-volatile function in SQL or PL/pgSQL. It cannot write by itself, but the functions that it calls can. */
 export function bodyNeeds(body: string): Needs {
   const terms = termsOf(body)
@@ -106,11 +113,13 @@ export function bodyNeeds(body: string): Needs {
 }
 
 const CALLING_COMMANDS = wordSet('select values with insert update delete merge call perform')
-/** After other terms, a name with parentheses may be an alias or a table. */
+/** A name with parentheses after any other term may be an alias or a table. */
 const BEFORE_CALL = wordSet(`( [ , select distinct perform call from join lateral using on where having by returning
   and or not case when then else if return`)
 /** The unreserved words that can stand there too. */
-const NOT_CALLED = wordSet('conflict cube rollup operator materialized insert rows range groups if while assert perform return')
+const NOT_CALLED = wordSet(
+  'conflict cube rollup operator materialized insert rows range groups if while assert perform return',
+)
 
 /** Returns the names that the queries and DO blocks of a text call, including some reserved words. */
 export function callsIn(text: string): string[] {
