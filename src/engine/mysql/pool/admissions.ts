@@ -2,12 +2,14 @@
  * Verifies logins at a server, on a new connection from the client's address. So the server itself chooses the account, and applies
  * its password, lock and privileges. The same connection yields the state that the session starts with.
  */
+
 import { hash, randomUUID } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { type PoolClient, PoolError, type ServerRole, type ServerTarget } from '../../interface/pool-protocol.ts'
 import { readOffer, type ServerOffer } from '../wire/handshake.ts'
 import { ClientError } from './client-errors.ts'
 import { readInitialState } from './initial-state.ts'
+import { DefaultsReader } from './login-defaults.ts'
 import type { ProgramCache } from './program-cache.ts'
 import { ProgramState } from './program-state.ts'
 import { type MysqlConnection, selectBytes } from './server-connection.ts'
@@ -90,6 +92,7 @@ export class Admissions {
   /** The latest result for each login, for when the pool's own connections fill the user's limit. */
   readonly #latest = new Map<string, Admission>()
   readonly #programs: ProgramCache
+  readonly #defaults = new DefaultsReader()
   #offer: ServerOffer | undefined
 
   constructor(programs: ProgramCache) {
@@ -167,7 +170,9 @@ export class Admissions {
         )
         // The session's own connection is about to take the same locks.
         if (initial.isPinned) await server.reset()
-        return [{ ...facts, initial }, server]
+        const read = await this.#defaults.read(server, offer.version)
+        const defaults = initial.isPinned ? { ...read, source: undefined } : read
+        return [{ ...facts, initial: { ...initial, defaults } }, server]
       } catch (error) {
         if (!(error instanceof ClientError) || error.is('Shutdown')) throw error
         // Only a refused secret says something about the health of the target.

@@ -28,6 +28,7 @@ const ERRORS = {
   UnknownVariable: [1193, 'HY000'],
   WrongValue: [1231, '42000'],
   Unsupported: [1235, '42000'],
+  WrongScope: [1238, 'HY000'],
   UnknownStatement: [1243, 'HY000'],
   TooManyStatements: [1461, '42000'],
 } as const
@@ -48,6 +49,9 @@ export class ClientError extends Error {
     return this.number === ERRORS[code][0]
   }
 }
+
+/** The server refuses a part of the session's state, such as a revoked role. The session cannot continue. */
+export class ReplayFailed extends ClientError {}
 
 /** A server connection has closed before its response. */
 export class ServerLost extends Error {}

@@ -2,6 +2,7 @@
  * `ROW_COUNT()`, `FOUND_ROWS()` and `CONNECTION_ID()` where the pool cannot substitute them: in stored programs, and in text that it
  * does not lex. There they have the connection's values, so a command runs only if those are the session's. No I/O.
  */
+
 import type { ProgramCatalog } from '../stored-programs/program-catalog.ts'
 import { connectionValuesIn, EFFECT, MENTIONS_CONNECTION_VALUES } from '../stored-programs/program-effects.ts'
 import { codeOf } from '../stored-programs/references.ts'
@@ -9,8 +10,11 @@ import { COMMAND, HEADER_BYTES } from '../wire/messages.ts'
 import { clientError } from './client-errors.ts'
 import { effectsOfText, type SqlText } from './program-uses.ts'
 import type { Request } from './request.ts'
+import type { MysqlConnection } from './server-connection.ts'
 import type { SessionState } from './session-state.ts'
+import { COUNTERS_PIN } from './session-status.ts'
 import { firesCascadeTriggers } from './state-tracking.ts'
+import type { Statement } from './statement-effects.ts'
 import { standInFor } from './substitutions.ts'
 
 export const SERVER_ID_PIN = 'CONNECTION_ID(), which a stored program or a long statement uses'
@@ -46,7 +50,9 @@ export function valuesInPrograms(text: SqlText, catalog: ProgramCatalog | undefi
 export function valuesRead(request: Request, state: SessionState, catalog: ProgramCatalog | undefined): number {
   const { type, analysis, statement, isPartial, packet } = request
   const isOpaque = analysis.statements[0]!.action.is === 'opaque'
-  if ((type !== COMMAND.query && type !== COMMAND.execute) || !(isOpaque || (catalog?.flags ?? 0) & VALUES)) return 0
+  if (type !== COMMAND.query && type !== COMMAND.execute) return 0
+  const inherited = analysis.inheritsFoundRows ? EFFECT.readsFoundRows : 0
+  if (!isOpaque && ((catalog?.flags ?? 0) & VALUES) === 0) return inherited
   const textOf = (sql: string, schema: string | null): SqlText => ({ sql, schema, quoting: state.quotingOf(sql) })
   const sql = isPartial && type === COMMAND.query ? packet.toString('latin1', HEADER_BYTES + 1) : (request.text ?? '')
   const text = textOf(sql, (statement?.context ?? state).schema)
@@ -55,7 +61,7 @@ export function valuesRead(request: Request, state: SessionState, catalog: Progr
   )
   const defines = analysis.statements[0]!.action.is === 'ddl' && analysis.statements.at(-1)!.action.is === 'opaque'
   if (!runs || defines) return 0
-  let flags = valuesInPrograms(text, catalog) | (isOpaque ? valuesInText(text) : 0)
+  let flags = inherited | valuesInPrograms(text, catalog) | (isOpaque ? valuesInText(text) : 0)
   if (firesCascadeTriggers(state) && !/^\s*select\b/i.test(sql))
     flags |= (catalog?.effectsOfTriggers.flags ?? 0) & VALUES
   for (const { action } of analysis.statements) {
@@ -88,14 +94,32 @@ export function admitValues(
   hasCounts: boolean,
   mayRestore = true,
 ): string | undefined {
-  const needsCounts = (flags & COUNTS) !== 0 && !hasCounts
+  const lacking = hasCounts ? (state.foundRows.isOnServer ? 0 : EFFECT.readsFoundRows) : COUNTS
+  const needsCounts = (flags & lacking) !== 0
   const setter =
     needsCounts && mayRestore && !(flags & EFFECT.readsFoundRows) ? ROW_COUNT_SETTERS.get(state.rowCount) : undefined
   if (needsCounts && setter === undefined)
     throw clientError(
       'Unsupported',
-      "The proxy cannot give a stored program or a long statement the previous command's row or warning count: pass it in a variable",
+      "The proxy cannot give a stored program, a long statement or a multi-statement the previous command's row or warning count: pass it in a variable",
     )
   if (flags & EFFECT.readsConnectionId) useServerId(state)
   return setter
+}
+
+/** Lets a command read the connection's status variables. @throws ClientError if it would take them for the session's */
+export function admitStatusReads(
+  statements: readonly Statement[],
+  state: SessionState,
+  server: MysqlConnection,
+  hasTls: boolean,
+): void {
+  if (!hasTls && statements.some(({ status }) => status?.evaluatesTls))
+    throw clientError(
+      'Unsupported',
+      "This session has no TLS, but the statement would see that of the proxy's own connection: use SHOW STATUS LIKE",
+    )
+  if (!statements[0]!.status?.namesLastQuery || state.hasLastQueryOn(server)) return
+  state.pins.set(COUNTERS_PIN)
+  throw clientError('Unsupported', 'The proxy has not kept the status of the previous query: run that query again')
 }

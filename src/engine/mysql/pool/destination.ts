@@ -18,7 +18,7 @@ function fitsReader(state: SessionState, isReadOnly?: boolean): boolean {
 }
 
 /** Returns the SQL that a command runs or prepares, also through `EXECUTE`. */
-function subjectOf(request: Request, state: SessionState): Pick<Request, 'text' | 'analysis'> {
+export function subjectOf(request: Request, state: SessionState): Pick<Request, 'text' | 'analysis'> {
   const action = soleAction(request.analysis)
   return request.statement ?? (action?.is === 'execute' ? state.named.get(action.name) : undefined) ?? request
 }
@@ -56,6 +56,8 @@ export function destinationOf(request: Request, state: SessionState): Destinatio
   const action = soleAction(analysis)
   switch (action?.is) {
     case 'end':
+      // With `CHAIN`, it begins a transaction.
+      return state.setting('completion_type') === 'CHAIN' ? 'writer' : 'anywhere'
     case 'kill':
     case 'warnings':
     case 'diagnostics':

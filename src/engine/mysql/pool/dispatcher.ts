@@ -1,11 +1,12 @@
 /** Gets a session the connection for its next command, with its state on it, and gives it back when nothing binds the session. */
+
 import { type Consistency, type PoolClient, PoolError, type ServerRole } from '../../interface/pool-protocol.ts'
 import { needsWriterPosition, READER_WAIT_MS_MAX, route } from '../../pooling/routing.ts'
 import { ProgramCatalog } from '../stored-programs/program-catalog.ts'
 import { EFFECT, READS_USER } from '../stored-programs/program-effects.ts'
 import { codeOf } from '../stored-programs/references.ts'
 import { STATUS } from '../wire/messages.ts'
-import { ClientError, clientError, ServerLost, toClientError } from './client-errors.ts'
+import { ClientError, clientError, ReplayFailed, ServerLost, toClientError } from './client-errors.ts'
 import { admitValues, SERVER_ID_PIN, valuesRead } from './connection-values.ts'
 import {
   type Destination,
@@ -21,11 +22,12 @@ import type { Lease } from './lease.ts'
 import type { ProgramState } from './program-state.ts'
 import { effectsOnReader, isEmptyAfter } from './reader-transaction.ts'
 import type { ReadClassifier } from './reads/read-classifier.ts'
-import { isReady, ReplayFailed, recordState, replay, substitutionsOf } from './replay.ts'
+import { isReady, recordState, replay, substitutionsOf } from './replay.ts'
 import { type Request, soleAction } from './request.ts'
 import { type MysqlConnection, selectBytes } from './server-connection.ts'
 import type { Account } from './server-login.ts'
 import type { SessionState } from './session-state.ts'
+import { COUNTERS_PIN } from './session-status.ts'
 import { CASCADE_TRIGGERS, firesCascadeTriggers } from './state-tracking.ts'
 import type { Statement } from './statement-effects.ts'
 import type { SessionValue } from './substitutions.ts'
@@ -236,6 +238,7 @@ export class Dispatcher {
     if (setter === undefined) return
     if (state.isStale) await this.inspectAll()
     await server.query(setter)
+    state.foundRows.isOnServer = false
     state.countsOn = server
     server.countsOf = state
   }
@@ -307,13 +310,15 @@ export class Dispatcher {
         return errorCount(state.diagnostics)
       case 'conditionCount':
         return conditionCount(state.diagnostics)
-      default:
-        if (Number.isNaN(state[value]))
-          throw clientError(
-            'Unsupported',
-            'The proxy cannot count the rows that the offset has skipped: use SQL_CALC_FOUND_ROWS',
-          )
-        return state[value]
+      case 'rowCount':
+        return state.rowCount
+      case 'foundRows':
+        if (!Number.isNaN(state.foundRows.count)) return state.foundRows.count
+        if (state.hasLastQueryOn(server)) return 'FOUND_ROWS()'
+        throw clientError(
+          'Unsupported',
+          'The proxy does not know FOUND_ROWS() after this statement: read it right after SELECT SQL_CALC_FOUND_ROWS, or use ROW_COUNT()',
+        )
     }
   }
 
@@ -466,6 +471,7 @@ export class Dispatcher {
   /** Called when a client's command is sent. A `forward` endpoint's own instance may be the writer. */
   noteSent(server: MysqlConnection): void {
     if (server.target.role === 'writer') this.#position.hasWrittenSince = true
+    if (!this.state.hasCountsOn(server)) this.state.foundRows.isOnServer = false
     this.lease.keepAlive()
   }
 
@@ -490,12 +496,15 @@ export class Dispatcher {
     return this.#hasUrgentState || this.#options.programs.isDue
   }
 
-  /** Whether stale state has to be read now. Within a transaction, most can wait for its end. */
+  /** Whether stale state has to be read now. Within a transaction, most can wait for its end. Status counters would count the query. */
   get #hasUrgentState(): boolean {
     const { state } = this
     return (
       state.isStale &&
-      (!state.isInTransaction || state.stale.has('status') || state.hasStaleContext || hasChangedTracking(state))
+      (!(state.isInTransaction || state.pins.has(COUNTERS_PIN)) ||
+        state.stale.has('status') ||
+        state.hasStaleContext ||
+        hasChangedTracking(state))
     )
   }
 

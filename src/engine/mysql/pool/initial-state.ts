@@ -24,20 +24,8 @@ import { CONSISTENCY_VARIABLE } from './substitutions.ts'
 /** The variables whose session values differ from the global ones without a `SET`. */
 const NOT_ASSIGNED = /^(?:(?:character_set|collation)_database|gtid_\w+|max_user_connections|session_track_\w+)$/
 
-/**
- * The variables that change what statements return or store. A reset gives them their current global values, whereas a session keeps
- * those of its login. Each lengthens every replay.
- */
-const KEPT_FROM_LOGIN = [
-  ...['time_zone', 'autocommit', 'transaction_isolation', 'foreign_key_checks', 'unique_checks', 'sql_safe_updates'],
-  ...[
-    'div_precision_increment',
-    'group_concat_max_len',
-    'default_week_format',
-    'lc_time_names',
-    'block_encryption_mode',
-  ],
-]
+/** The settings by which the pool follows and routes transactions. */
+const TRANSACTION_SETTINGS = ['autocommit', 'transaction_isolation', 'completion_type']
 /** The statements of `init_connect` that leave only what a replay restores, apart from their locks and stored programs. */
 const REPLAYABLE = /^(?:set|select|change|call|use|role|end)$/
 
@@ -102,7 +90,7 @@ export async function readInitialState(
     tracking: {},
     consistency: undefined,
   })
-  for (const name of [...PARSE_SETTINGS, ...KEPT_FROM_LOGIN, 'character_set_results', ...Object.keys(TRACKING)])
+  for (const name of [...PARSE_SETTINGS, ...TRANSACTION_SETTINGS, 'character_set_results', ...Object.keys(TRACKING)])
     markSetting(state, name)
   // Each assignment raises a warning.
   if (cascadesFireTriggers === '1') markSetting(state, CASCADE_TRIGGERS)

@@ -97,14 +97,15 @@ function readValues(state: SessionState, targets: readonly string[], areSettings
 }
 
 /** Reads all that needs no type in one query. It has to be the first, as each query changes `FOUND_ROWS()`. */
-function readFunctions(state: SessionState): Step[] {
+function readFunctions(state: SessionState, server: MysqlConnection): Step[] {
   const { stale, pins } = state
   const reads: (readonly [expression: string, use: (value: string) => void])[] = []
-  if (stale.has('foundRows'))
+  const losesCount = Number.isNaN(state.foundRows.count) && state.hasLastQueryOn(server)
+  if (stale.has('foundRows') || losesCount)
     reads.push([
       'FOUND_ROWS()',
       (count) => {
-        state.foundRows = Number(count)
+        state.foundRows.count = Number(count)
       },
     ])
   if (stale.has('insertId'))
@@ -184,7 +185,7 @@ export async function inspect(state: SessionState, server: MysqlConnection): Pro
   const { settings, variables } = Object.groupBy(staleValues, (target) =>
     target.startsWith('@@') ? 'settings' : 'variables',
   )
-  const steps = readFunctions(state)
+  const steps = readFunctions(state, server)
   if (settings) steps.push(readValues(state, settings, true))
   if (variables) steps.push(readValues(state, variables, false))
   if (staleValues.has(settingTarget('timestamp'))) steps.push(checkTimestamp(state))

@@ -7,15 +7,15 @@
 import type { ServerRole } from '../../interface/pool-protocol.ts'
 import type { ProgramCatalog } from '../stored-programs/program-catalog.ts'
 import { EFFECT, type Effects } from '../stored-programs/program-effects.ts'
-import { ClientError, clientError } from './client-errors.ts'
+import { ClientError, clientError, ReplayFailed } from './client-errors.ts'
 import { SERVER_ID_PIN } from './connection-values.ts'
 import type { NextCheck, ProgramCache } from './program-cache.ts'
 import { noteCalls, type ProgramUses } from './program-uses.ts'
-import { ReplayFailed } from './replay.ts'
 import type { Request } from './request.ts'
 import type { MysqlConnection, Tenancy } from './server-connection.ts'
 import type { Account } from './server-login.ts'
 import type { SessionState } from './session-state.ts'
+import { COUNTERS_PIN } from './session-status.ts'
 import { markVariable, UNKNOWN_STATE } from './state-tracking.ts'
 import { isPlainName } from './statement-effects.ts'
 
@@ -90,10 +90,10 @@ export class ProgramState {
     return this.#scope.privileges
   }
 
-  /** Whether the pool can query the catalog. It would disturb a setting such as `optimizer_trace`. */
+  /** Whether the pool can query the catalog. It would disturb status counters, or a setting such as `optimizer_trace`. */
   get mayCheck(): boolean {
     const state = this.#state
-    return !state.isInTransaction && !state.pins.cause?.startsWith('the setting')
+    return !state.isInTransaction && !state.pins.has(COUNTERS_PIN) && !state.pins.cause?.startsWith('the setting')
   }
 
   /** Whether `settle` has to run. */

@@ -3,7 +3,9 @@
  *
  * Hot path: ordinary queries are recognised by regular expressions, and not lexed.
  */
+
 import { type Quoting, type Token, tokensOf } from '../wire/lexer.ts'
+import { effectOfChange } from './found-rows.ts'
 import { type Action, readStatement, type Statement } from './statement-effects.ts'
 import {
   applyEdits,
@@ -20,6 +22,8 @@ export interface Analysis {
   readonly substitutions: readonly Substitution[]
   /** The text for the server, if it differs. */
   readonly rewritten: string | undefined
+  /** Whether it reads `FOUND_ROWS()` after a statement that may have kept the connection's earlier count. */
+  readonly inheritsFoundRows?: boolean
 }
 
 /** Longer text is only searched for keywords, since all clients wait while it is lexed. */
@@ -30,14 +34,15 @@ export const analysisOf = (statement: Statement): Analysis => ({
   substitutions: [],
   rewritten: undefined,
 })
-const PLAIN_SELECT = analysisOf({ action: { is: 'select' } })
-const PLAIN_CHANGE = analysisOf({ action: { is: 'change' } })
+const PLAIN_SELECT = analysisOf({ action: { is: 'select' }, foundRows: 'rows' })
+const PLAIN_CHANGE = analysisOf({ action: { is: 'change' }, foundRows: 'publishes' })
+const SEARCHING_CHANGE = analysisOf({ action: { is: 'change' }, foundRows: 'may-set' })
 export const OTHER = analysisOf({ action: { is: 'other' } })
 
 const NEEDS_LEXER =
-  /:=|;\s*\S|into\s*[@/#*-]|_locks?\b|(?:row|warning|error)_count|found_rows|_consistency|(?:connection|insert)_id/i
+  /:=|;\s*\S|into\s*[@/#*-]|_locks?\b|(?:row|warning|error)_count|found_rows|_consistency|session_status|(?:connection|insert)_id/i
 /** Drivers and tracing libraries put a comment first. */
-const PLAIN_START = /^\s*(?:\/\*(?!!)[^*]*\*\/\s*)?(?:(select)|insert|update|delete|replace)\b/i
+const PLAIN_START = /^\s*(?:\/\*(?!!)[^*]*\*\/\s*)?(?=(?:(select)|insert|update|delete|replace)\b)/i
 /** The statements that leave state which the server does not report. */
 const UNREPORTED =
   /@[\w$.`'"]{1,66}\s*:=|into\s*@|get_lock|handler\s+\S{1,140}\s+open|with\s+read\s+lock|lock\s+instance|session_track|(?:deallocate|drop)\s+prepare/i
@@ -85,7 +90,7 @@ function lexQuery(sql: string, quoting: Quoting): Analysis {
   const edits: Edit[] = []
   const usesServerIds = USES_SERVER_IDS.test(sql)
   const mentionsLock = /get_lock/i.test(sql)
-  let hasSelected = false
+  let [hasSelected, mayHaveCounted, inheritsFoundRows] = [false, false, false]
   for (const tokens of splitStatements(sql, quoting)) {
     if (definesProgram(tokens)) {
       statements.push({ action: { is: 'ddl' } }, opaqueStatement(sql.slice(tokens.at(-1)!.end)))
@@ -98,7 +103,9 @@ function lexQuery(sql: string, quoting: Quoting): Analysis {
     const isNeeded = ({ value, start }: Substitution): boolean => {
       if (value === 'consistency') return !assignments.some((edit) => edit.start <= start && start < edit.end)
       if (value === 'connectionId') return !usesServerIds
-      return value === 'foundRows' ? !hasSelected : statements.length === 0
+      if (value !== 'foundRows') return statements.length === 0
+      inheritsFoundRows ||= mayHaveCounted && !hasSelected
+      return !hasSelected && !mayHaveCounted
     }
     if (EVALUATES.has(action.is)) substitutions.push(...findSubstitutions(sql, tokens).filter(isNeeded))
     edits.push(...assignments)
@@ -109,11 +116,13 @@ function lexQuery(sql: string, quoting: Quoting): Analysis {
     // An earlier statement may have put the text together.
     const isDynamic = action.is === 'prepare' && action.text === undefined && statements.length > 0
     statements.push(isDynamic && mentionsLock ? { ...statement, pin: 'GET_LOCK in dynamic SQL' } : statement)
-    hasSelected ||= action.is === 'select' || action.is === 'call' || action.is === 'execute'
+    mayHaveCounted ||= statement.foundRows === 'may-set'
+    hasSelected ||=
+      /^(?:rows|sets)$/.test(statement.foundRows ?? '') || action.is === 'call' || action.is === 'execute'
   }
   if (statements.length === 0) return OTHER
   edits.push(...substitutions)
-  return { statements, substitutions, rewritten: edits.length > 0 ? applyEdits(sql, edits) : undefined }
+  return { statements, substitutions, inheritsFoundRows, rewritten: edits.length > 0 ? applyEdits(sql, edits) : undefined }
 }
 
 /**
@@ -123,11 +132,17 @@ function lexQuery(sql: string, quoting: Quoting): Analysis {
  */
 export function analyze(sql: string, quoting: Quoting | undefined): Analysis {
   const plain = PLAIN_START.exec(sql)
-  if (plain !== null && !NEEDS_LEXER.test(sql)) return plain[1] === undefined ? PLAIN_CHANGE : PLAIN_SELECT
+  if (plain !== null && !NEEDS_LEXER.test(sql)) {
+    if (plain[1] !== undefined) return PLAIN_SELECT
+    return effectOfChange(sql.slice(plain[0].length)) === 'publishes' ? PLAIN_CHANGE : SEARCHING_CHANGE
+  }
   if (quoting === undefined || sql.length > LEXED_BYTES_MAX) return analysisOf(opaqueStatement(sql))
   if (SHOW_CONSISTENCY.test(sql))
     return lexQuery(`SELECT '${CONSISTENCY_VARIABLE}' AS Variable_name, @@${CONSISTENCY_VARIABLE} AS Value`, quoting)
   const counted = SHOW_COUNT.exec(sql)?.[1]?.toLowerCase()
   if (counted === undefined) return lexQuery(sql, quoting)
-  return { ...lexQuery(`SELECT @@session.${counted}_count`, quoting), statements: [{ action: { is: 'diagnostics' } }] }
+  return {
+    ...lexQuery(`SELECT @@session.${counted}_count`, quoting),
+    statements: [{ action: { is: 'diagnostics' }, foundRows: 'rows' }],
+  }
 }

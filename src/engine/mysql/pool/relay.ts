@@ -3,6 +3,7 @@
  *
  * Hot path: other packets only ever shrink, so they are edited in the read buffer.
  */
+
 import type { Channel } from '../../../ipc/channel.ts'
 import type { ProgramCatalog } from '../stored-programs/program-catalog.ts'
 import type { PacketObserver, ResponsePart } from '../wire/exchange.ts'
@@ -33,6 +34,7 @@ import { substitutionsOf } from './replay.ts'
 import { encodeRequest, type Request } from './request.ts'
 import type { MysqlConnection, Tenancy } from './server-connection.ts'
 import { preparedBytes, type SessionState } from './session-state.ts'
+import { type TlsStatus, withTlsStatus } from './session-status.ts'
 import { CommandTracker, isTracked } from './state-tracking.ts'
 import { StreamedText } from './streamed-text.ts'
 import { originalColumnName } from './substitutions.ts'
@@ -69,6 +71,8 @@ export class Relay implements PacketObserver {
   hasResponded = false
   /** Whether the pool, and not the client, has chosen a reader. */
   standsInForWriter = false
+  /** Set if the command reads status variables. */
+  tlsStatus: TlsStatus | undefined
   readonly #state: SessionState
   readonly #tenancy: Tenancy
   readonly #client: Channel
@@ -149,9 +153,32 @@ export class Relay implements PacketObserver {
 
   fromServer(bytes: Buffer, start: number, end: number): number {
     this.#unsentAt = start
-    const next = this.server.exchange.fromServer(bytes, start, end, this)
+    const next =
+      this.tlsStatus === undefined
+        ? this.server.exchange.fromServer(bytes, start, end, this)
+        : this.#replaceTlsRows(bytes, start, end, this.tlsStatus)
     this.#pass(bytes, next, next)
     return next
+  }
+
+  /** Consumes only whole packets. */
+  #replaceTlsRows(bytes: Buffer, start: number, end: number, status: TlsStatus): number {
+    const { exchange } = this.server
+    let at = start
+    while (end - at >= HEADER_BYTES && !exchange.responses.isComplete) {
+      const [next, rows] = [at + HEADER_BYTES + payloadBytes(bytes, at), this.#rows]
+      if (next > end) break
+      exchange.fromServer(bytes, at, next, this)
+      const isStatusRow = this.#rows > rows && (this.tracker.statement.status !== undefined || this.#hasCursor)
+      const row =
+        isStatusRow && withTlsStatus(payloadOf(bytes.subarray(at, next)), this.request.type !== COMMAND.query, status)
+      if (row) {
+        this.#pass(bytes, at, next)
+        this.#client.write(packet(sequenceOf(bytes, at), row))
+      }
+      at = next
+    }
+    return at
   }
 
   /** Sends the bytes up to `end`, and skips those from there to `next`. */

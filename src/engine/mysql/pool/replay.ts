@@ -1,16 +1,15 @@
 /** Gives a connection the state of a session, and what its next command needs: prepared statements and substituted values. */
+
 import { CAPABILITY, COMMAND, commandPacket, preparePacket } from '../wire/messages.ts'
 import { statementIdOf } from '../wire/statement-commands.ts'
-import { ClientError, clientError, ServerLost } from './client-errors.ts'
+import { clientError, ReplayFailed, ServerLost } from './client-errors.ts'
 import { raiseAgain } from './diagnostics.ts'
 import { hexLiteral, type Step, TRACKING_ASSIGNMENTS } from './inspection.ts'
+import { keepDefaults } from './login-defaults.ts'
 import { type Request, soleAction } from './request.ts'
 import type { MysqlConnection, OwnResponse, Tenancy } from './server-connection.ts'
 import { isAscii, type ParseContext, type PreparedText, type SessionState } from './session-state.ts'
 import { applyEdits, type SessionValue, type Substitution, standInFor } from './substitutions.ts'
-
-/** The server refuses a part of the session's state, such as a revoked role. The session cannot continue. */
-export class ReplayFailed extends ClientError {}
 
 /** The server reports schemas and roles in UTF-8, but reads them in the client's character set. */
 const READ_UTF8 = 'SET character_set_client = utf8mb4'
@@ -43,7 +42,7 @@ function stateSteps(state: SessionState, server: MysqlConnection, tenancy: Tenan
     steps.push([commandPacket(COMMAND.setOption, Buffer.of(isOn ? 0 : 1, 0))])
   }
   const assignments = Array.from(state.values, ([target, { literal }]) => `${target} = ${literal}`)
-  steps.push([`SET ${assignments.join(', ')}, ${TRACKING_ASSIGNMENTS}`])
+  steps.push([`SET ${[...state.inherited.values(), ...assignments, TRACKING_ASSIGNMENTS].join(', ')}`])
   for (const name of tenancy.named.keys())
     if (!state.named.has(name) && tenancy.named.delete(name))
       steps.push([`DEALLOCATE PREPARE ${quoted(name)}`, mayFail])
@@ -152,7 +151,7 @@ function requestSteps(
 }
 
 /**
- * Takes one round trip. The command is not sent with it, as it would run even after an error. The state must not be stale.
+ * Takes one round trip, unless global values have changed. The command is not sent with it, as it would run even after an error. The state must not be stale.
  * Steps without a function for their response must succeed.
  * @param request undefined: only the state is needed
  * @throws ReplayFailed @throws ClientError if only this command cannot run @throws ServerLost
@@ -167,6 +166,7 @@ export async function replay(
   const tenancy: Tenancy = own ?? {
     owner: state.connections,
     version: -1,
+    hasDefaults: false,
     createdTables: 0,
     characteristics: '',
     statements: new Map(),
@@ -183,6 +183,8 @@ export async function replay(
   }
   const steps: Step[] =
     own === undefined && server.tenancy !== 'clean' ? [[commandPacket(COMMAND.resetConnection)]] : []
+  const defaultsAt = tenancy.hasDefaults || state.defaults === undefined ? undefined : steps.length
+  if (defaultsAt !== undefined) steps.push([state.defaults!.query, mayFail])
   if (tenancy.version !== state.version) steps.push(...stateSteps(state, server, tenancy, onSchema))
   steps.push(...forRequest)
   if (!state.isInTransaction && (steps.length > 0 || tenancy.characteristics !== state.characteristics)) {
@@ -201,5 +203,13 @@ export async function replay(
       clientError('Aborted', `The proxy cannot restore the state of the session: ${failed.message}`).payload,
     )
   recordState(state, server)
+  if (defaultsAt !== undefined) {
+    tenancy.version = -1
+    const mustRepeat = await keepDefaults(state, server, responses[defaultsAt]!)
+    tenancy.hasDefaults = true
+    // Statements were prepared with the wrong values.
+    if (mustRepeat) return replay(state, server, request, literalOf)
+    tenancy.version = state.version
+  }
   for (const [i, response] of responses.entries()) steps[i]![1]?.(response)
 }

@@ -66,6 +66,8 @@ export interface Tenancy {
   /** The session's connections, which also identify the session. */
   readonly owner: Set<MysqlConnection>
   version: number
+  /** Whether the connection's settings were compared with the session's `LoginDefaults`. */
+  hasDefaults: boolean
   characteristics: string
   /** The number of `CREATE TABLE` statements that the pool knows of. */
   createdTables: number

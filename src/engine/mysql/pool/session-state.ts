@@ -1,7 +1,10 @@
 /** The state of a client's session, apart from any connection. All SQL and all names are bytes (`latin1`). */
+
 import type { Consistency } from '../../interface/pool-protocol.ts'
 import type { Quoting } from '../wire/lexer.ts'
 import { STATUS } from '../wire/messages.ts'
+import { FoundRows } from './found-rows.ts'
+import type { LoginDefaults } from './login-defaults.ts'
 import { Pins } from './pins.ts'
 import type { ProgramUses } from './program-uses.ts'
 import type { Analysis } from './query-analysis.ts'
@@ -28,6 +31,7 @@ export interface InitialState {
   readonly consistency: Consistency | undefined
   /** Whether `init_connect` leaves state that cannot be replayed, so that the session needs a new connection for itself. */
   readonly isPinned?: boolean
+  readonly defaults?: LoginDefaults | undefined
 }
 
 /** The state that determines the meaning of a statement when it is prepared. */
@@ -97,6 +101,9 @@ export class SessionState implements InitialState {
   readonly values: Map<string, Value>
   tracking: Readonly<Record<string, string>>
   consistency: Consistency | undefined
+  defaults: LoginDefaults | undefined
+  /** The assignments that restore the login's values, by the names of variables whose global values have changed. */
+  readonly inherited = new Map<string, string>()
   /** Counts the changes of the schema, the roles, the values and the named statements. */
   version = 0
   /** The `SET TRANSACTION` statements that apply to the next transaction. */
@@ -110,8 +117,7 @@ export class SessionState implements InitialState {
   /** The connection that has run the latest command, unless the pool has responded itself. */
   countsOn: MysqlConnection | undefined
   rowCount = 0
-  /** NaN if the pool cannot know it. */
-  foundRows = 0
+  readonly foundRows = new FoundRows()
   diagnostics: Diagnostics = { warnings: 0 }
   lastStatementId = 0
   readonly statements = new Map<number, BinaryStatement>()
@@ -138,6 +144,7 @@ export class SessionState implements InitialState {
     this.values = new Map(initial.values)
     this.tracking = initial.tracking
     this.consistency = initial.consistency
+    this.defaults = initial.defaults
   }
 
   get isInTransaction(): boolean {
@@ -222,6 +229,11 @@ export class SessionState implements InitialState {
   /** Whether `ROW_COUNT()` and `FOUND_ROWS()` on a connection refer to the latest command. */
   hasCountsOn(server: MysqlConnection): boolean {
     return this.countsOn === server && server.countsOf === this
+  }
+
+  /** Whether the latest query on a connection is the session's latest. */
+  hasLastQueryOn(server: MysqlConnection): boolean {
+    return this.foundRows.isOnServer && this.hasCountsOn(server)
   }
 
   /** @returns undefined if the connection has another session's state, or none */

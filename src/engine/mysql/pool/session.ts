@@ -3,7 +3,9 @@
  *
  * Hot path: a command whose previous connection is free needs no promise and no copy.
  */
+
 import type { Socket } from 'node:net'
+import type { TLSSocket } from 'node:tls'
 import { Channel } from '../../../ipc/channel.ts'
 import { type PoolClient, PoolError, type PooledSession } from '../../interface/pool-protocol.ts'
 import { readChangeUser } from '../wire/handshake.ts'
@@ -21,7 +23,9 @@ import {
 } from '../wire/messages.ts'
 import type { Admissions } from './admissions.ts'
 import type { Authenticator, Identity } from './client-authentication.ts'
-import { type ClientError, clientError, ServerLost, toClientError } from './client-errors.ts'
+import { type ClientError, clientError, ReplayFailed, ServerLost, toClientError } from './client-errors.ts'
+import { admitStatusReads } from './connection-values.ts'
+import { subjectOf } from './destination.ts'
 import { showWarnings } from './diagnostics.ts'
 import { Dispatcher, type WritePosition } from './dispatcher.ts'
 import { Lease } from './lease.ts'
@@ -29,11 +33,12 @@ import type { ProgramCache } from './program-cache.ts'
 import { ProgramState } from './program-state.ts'
 import type { ReadClassifier } from './reads/read-classifier.ts'
 import { Relay, STATEMENT_PINS } from './relay.ts'
-import { ReplayFailed, recordState } from './replay.ts'
+import { recordState } from './replay.ts'
 import { hasResponse, type Request, readRequest, soleAction } from './request.ts'
 import type { Borrower, MysqlConnection } from './server-connection.ts'
 import { interrupt, isPoolId, type Killable, type SessionDirectory } from './session-directory.ts'
 import { type BinaryStatement, type InitialState, preparedBytes, SessionState } from './session-state.ts'
+import { tlsStatusOf } from './session-status.ts'
 
 /** The parts that all sessions of a process share. */
 export interface SharedServices {
@@ -283,7 +288,13 @@ export class Session implements PooledSession, Borrower, Killable {
   #send(request: Request, server: MysqlConnection): Relay {
     const dispatcher = this.#dispatcher
     const catalog = request.isPartial ? dispatcher.catalogOf(server) : undefined
+    const { hasTls } = this.#handshake
+    const { statements } = subjectOf(request, this.#state).analysis
+    const readsStatus = request.type !== COMMAND.prepare && statements.some(({ status }) => status !== undefined)
+    if (readsStatus) admitStatusReads(statements, this.#state, server, hasTls)
+    const tlsStatus = readsStatus ? tlsStatusOf(hasTls ? (this.#socket as TLSSocket) : undefined) : undefined
     const relay = new Relay(request, this.#state, server, this.#channel, this.#capabilities, catalog)
+    relay.tlsStatus = tlsStatus
     const isForwarded = dispatcher.splits && dispatcher.lease.role === 'writer'
     dispatcher.noteSent(server)
     this.#become({ is: 'relaying', relay, forwardedAtMs: isForwarded ? performance.now() : undefined })
@@ -304,6 +315,7 @@ export class Session implements PooledSession, Borrower, Killable {
       this.#shared.programs.forget()
       this.#shared.admissions.forget()
     }
+    if (tracker.hasReleased) return void this.#close()
     if (tracker.hasDiagnostics) server.diagnostics = this.#state.diagnostics
     recordState(this.#state, server)
     dispatcher.noteEnded(request, server)
@@ -389,6 +401,8 @@ export class Session implements PooledSession, Borrower, Killable {
     // A token is also refused by the writer of another region, and such a session can still read.
     const isRevoked =
       cause instanceof PoolError && cause.code === 'LoginRefused' && this.#identity.connector.credential.is !== 'token'
+    // The client's next login must not get the same state.
+    if (cause instanceof ReplayFailed) this.#shared.admissions.forget()
     if (isLost || isRevoked || cause instanceof ReplayFailed || request?.isPartial) return void this.end(cause)
     const error = toClientError(cause)
     if (request?.statement !== undefined && !hasResponse(request.type)) request.statement.deferredError = error
@@ -465,13 +479,14 @@ export class Session implements PooledSession, Borrower, Killable {
     this.#respondOk()
   }
 
-  /** Keeps the schema and the roles, as a server does. */
+  /** Keeps the schema and the roles, and takes the current global values, as a server does. */
   #reset(): Promise<void> {
     const state = this.#state
     return this.#restart(this.#identity, () => ({
       ...this.#identity.initial,
       schema: state.schema,
       roles: state.roles,
+      defaults: state.defaults && { ...state.defaults, source: undefined },
     }))
   }
 

@@ -1,6 +1,8 @@
 /** Follows the results of a client's command, and updates its session's state from them and from the statements. No I/O. */
+
 import { STATUS } from '../wire/messages.ts'
 import { type ResultEnd, type StateChange, TRACK } from '../wire/result-end.ts'
+import { countAfter } from './found-rows.ts'
 import { ProgramUses } from './program-uses.ts'
 import { analysisOf, analyze, opaqueStatement } from './query-analysis.ts'
 import type { Request } from './request.ts'
@@ -51,8 +53,8 @@ const IMPLIED = new Map([
   ['identity', ['last_insert_id']],
   ['max_join_size', ['max_join_size', 'sql_big_selects']],
 ])
-/** Drivers change these around every transaction. Their reported values are exact, which saves a query. */
-const REPORTED_EXACTLY = /^(?:autocommit|transaction_isolation|transaction_read_only)$/
+/** Drivers change these around every transaction, or the pool needs them within one. Their reported values are exact, which saves a query. */
+const REPORTED_EXACTLY = /^(?:autocommit|transaction_isolation|transaction_read_only|completion_type)$/
 /** A session with more user variables and settings than this stays pinned. */
 const VALUES_MAX = 1000
 export const UNKNOWN_STATE = 'state that a routine or a long statement has created'
@@ -116,14 +118,6 @@ function mayRunPrograms({ action, createsTable = false }: Statement, sql = ''): 
   )
 }
 
-/** Returns `FOUND_ROWS()` after a query without `SQL_CALC_FOUND_ROWS`, which includes the rows that its offset has skipped. */
-function foundRowsOf(sql: string, rows: number): number {
-  const [, before, after] =
-    /\blimit\s+(?:(\d+|\?)\s*,\s*[\d?]+|[\d?]+\s+offset\s+(\d+|\?))[\w\s;]*$/i.exec(sql.slice(-80)) ?? []
-  const offset = Number(before ?? after ?? 0)
-  return offset !== 0 && rows === 0 ? Number.NaN : offset + rows
-}
-
 /** Applies the status and the changes that the server reports. @param statement the client's latest */
 export function applyReport(state: SessionState, { status, changes }: ResultEnd, statement?: Statement): void {
   state.status = status & SESSION_STATUS
@@ -157,7 +151,10 @@ export class CommandTracker {
   readonly #firstParameter: string | undefined
   #index = 0
   #current = OPAQUE
-  /** Whether the command may have changed views, routines or accounts. */
+  #currentSql = ''
+  /** Whether the server closes the connection after its response, as for `COMMIT RELEASE`. */
+  hasReleased = false
+  /** Whether the command may have changed views, routines, accounts or global variables. */
   hasDefined = false
   /** Whether the command has replaced the session's warnings. */
   hasDiagnostics = false
@@ -191,6 +188,7 @@ export class CommandTracker {
     const state = this.#state
     const { action, variables, locks, pin } = statement
     this.#current = statement
+    this.#currentSql = sql ?? ''
     if (mayRunPrograms(statement, sql)) {
       // A prepared statement may have been parsed with other rules for quotes.
       const quoting =
@@ -208,7 +206,7 @@ export class CommandTracker {
     if (statement.createsTable && this.#tenancy !== undefined) this.#tenancy.createdTables++
     if (action.is === 'role') state.stale.add('roles')
     if (action.is === 'call' || action.is === 'opaque') {
-      state.stale.add('insertId').add('foundRows').add('roles').add('locks').add('schema').add('tables')
+      state.stale.add('insertId').add('roles').add('locks').add('schema').add('tables')
       for (const target of state.values.keys()) if (!target.startsWith('@@')) state.staleValues.add(target)
     }
   }
@@ -216,7 +214,7 @@ export class CommandTracker {
   /** @param rows the number of rows in the result */
   endResult(end: ResultEnd, rows: number): void {
     const state = this.#state
-    const { action, setsFoundRows } = this.#current
+    const { action, releases } = this.#current
     applyReport(state, end, this.#current)
     // `GET DIAGNOSTICS` keeps the row count.
     if (action.is !== 'diagnostics' || end.rowCount < 0) state.rowCount = end.rowCount
@@ -226,12 +224,10 @@ export class CommandTracker {
       if (state.pins.has('the setting insert_id')) markSetting(state, 'insert_id')
       state.stale.add('insertId')
     }
-    if (action.is !== 'warnings' && action.is !== 'diagnostics') {
-      this.setDiagnostics(end.warnings)
-      if (setsFoundRows) state.stale.add('foundRows')
-      else if (end.rowCount < 0)
-        state.foundRows = foundRowsOf(end.status & STATUS.moreResults ? '' : (this.#command.text ?? ''), rows)
-    }
+    if (action.is !== 'warnings' && action.is !== 'diagnostics') this.setDiagnostics(end.warnings)
+    this.#countFoundRows(end, rows)
+    if (releases !== undefined)
+      this.hasReleased ||= releases === 'always' || state.setting('completion_type') === 'RELEASE'
     // A procedure's results precede its own OK.
     if (end.rowCount < 0 && action.is === 'call') return
     if (action.is !== 'select' && action.is !== 'change') this.#succeed(action)
@@ -239,6 +235,32 @@ export class CommandTracker {
     if (action.is === 'opaque' && end.rowCount < 0 && this.#index + 1 < this.#statements.length) this.#loseTrack()
     this.#index++
     this.#begin()
+  }
+
+  #countFoundRows({ rowCount, status }: ResultEnd, rows: number): void {
+    const { foundRows, stale } = this.#state
+    const { action, foundRows: effect } = this.#current
+    if (action.is === 'call' || action.is === 'opaque') this.#readBackFoundRows(rowCount < 0)
+    else if (effect === 'rows' || effect === 'sets') {
+      const isCountable = effect === 'rows' && rowCount < 0 && (status & STATUS.cursorExists) === 0
+      const count = isCountable ? countAfter(this.#currentSql, rows) : undefined
+      // The offset may be that of another statement.
+      if (count === undefined || (count !== rows && this.#statements.length > 1)) this.#readBackFoundRows(true)
+      else {
+        foundRows.set(count)
+        stale.delete('foundRows')
+      }
+    } else if (effect === 'may-set' && rowCount > 0 && this.#index === 0 && /^\s*update\b/i.test(this.#currentSql))
+      foundRows.set(Number.NaN)
+    else if (effect !== undefined) foundRows.apply(effect)
+  }
+
+  /** @param isSet false if the statement may have kept the connection's count, which need not be the session's */
+  #readBackFoundRows(isSet: boolean): void {
+    const { foundRows, stale } = this.#state
+    if (isSet) foundRows.set(Number.NaN)
+    else foundRows.apply('may-set')
+    if (foundRows.isOnServer) stale.add('foundRows')
   }
 
   /** An unknown statement with rows may be a `CALL`, so that results can no longer be matched with statements. */
@@ -254,7 +276,10 @@ export class CommandTracker {
     this.#state.rowCount = -1
     // An error has no status, but may have begun or ended a transaction.
     this.#state.stale.add('status')
-    if (this.#current.action.is === 'change') this.#state.stale.add('insertId')
+    const { is } = this.#current.action
+    if (is === 'change') this.#state.stale.add('insertId')
+    if (is === 'call' || is === 'opaque') this.#readBackFoundRows(false)
+    else this.#state.foundRows.apply('stages')
   }
 
   setDiagnostics(warnings: number, error?: Buffer): void {
@@ -275,6 +300,7 @@ export class CommandTracker {
     else if (action.is === 'prepare') this.#prepare(structuredClone(action))
     else if (action.is === 'deallocate') this.#deallocate(action.name)
     else if (action.is === 'set') {
+      this.hasDefined ||= !action.isLocal && /\b(?:global|persist)\b/i.test(this.#currentSql)
       if (action.consistency !== undefined)
         state.consistency = action.consistency === 'default' ? undefined : action.consistency
       if (!action.settings.some((name) => name in TRACKING)) return

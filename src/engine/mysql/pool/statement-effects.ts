@@ -1,7 +1,10 @@
 /** Finds what one statement does to its session, as far as the server's session trackers do not report it. Pure. */
+
 import type { Consistency } from '../../interface/pool-protocol.ts'
 import { literalValue, type Quoting, type Token } from '../wire/lexer.ts'
 import { clientError } from './client-errors.ts'
+import { effectOfChange, effectOfOther, type FoundRowsEffect } from './found-rows.ts'
+import { COUNTERS_PIN, findStatusRead, type StatusRead } from './session-status.ts'
 import { CONSISTENCY_VARIABLE, type Edit, standInFor } from './substitutions.ts'
 
 export interface TableName {
@@ -58,7 +61,10 @@ export interface Statement {
   readonly locks?: readonly (string | typeof FIRST_PARAMETER | undefined)[]
   readonly releasesLock?: boolean
   readonly setsInsertId?: boolean
-  readonly setsFoundRows?: boolean
+  readonly foundRows?: FoundRowsEffect | undefined
+  /** Whether a `COMMIT` or `ROLLBACK` disconnects the client. */
+  readonly releases?: 'always' | 'by-completion-type' | undefined
+  readonly status?: StatusRead | undefined
   readonly createsTable?: boolean
   /** The cause of a pin whose end the pool cannot see. */
   readonly pin?: string | undefined
@@ -159,7 +165,7 @@ const BY_HEAD: readonly (readonly [RegExp, Action])[] = [
   [/^SAVEPOINT\b/, { is: 'savepoint' }],
   [/^SET ROLE\b/, { is: 'role' }],
   [/^(?:GRANT|REVOKE|SET PASSWORD|SET DEFAULT ROLE)\b/, { is: 'ddl' }],
-  [/^(?:COMMIT|ROLLBACK)(?: WORK)?(?: AND NO CHAIN)?(?: NO RELEASE)?$/, { is: 'end' }],
+  [/^(?:COMMIT|ROLLBACK)(?: WORK)?(?: AND NO CHAIN)?(?:(?: NO)? RELEASE)?$/, { is: 'end' }],
   [/^GET (?:CURRENT )?DIAGNOSTICS\b(?! CONDITION )/, { is: 'diagnostics' }],
   [/^SHOW COUNT \(/, { is: 'diagnostics' }],
   [/^HANDLER (?:\S+ ){1,3}OPEN\b/, { is: 'openHandler' }],
@@ -222,6 +228,13 @@ function actionOf(text: StatementText, head: string): Action {
 /** Whether a name means the same in every character set and `sql_mode`, and can stand between any quotes. */
 export const isPlainName = (name: string): boolean => /^[ -~]{1,64}$/.test(name) && !/['`\\]|^ | $/.test(name)
 
+function foundRowsEffect({ is }: Action, tokens: readonly Token[]): FoundRowsEffect | undefined {
+  const code = tokens.map(({ kind, source }) => (kind === 'text' || kind === 'name' ? '?' : source)).join(' ')
+  if (is === 'releaseLocks') return 'sets'
+  if (is === 'select') return /\b(?:SQL_CALC_FOUND_ROWS|INTO)\b/.test(code) ? 'sets' : 'rows'
+  return is === 'change' ? effectOfChange(code) : effectOfOther(code)
+}
+
 /** @throws ClientError for an invalid consistency level */
 export function readStatement(text: StatementText): Statement {
   const { tokens, quoting } = text
@@ -243,15 +256,19 @@ export function readStatement(text: StatementText): Statement {
     if (tokens[i + 3]?.source !== ',') return [undefined]
     return [tokens[i + 2] === firstParameter ? FIRST_PARAMETER : stringOf(tokens[i + 2], quoting)]
   })
-  // The statement begins a measurement with the connection's counters.
-  const pinOfCounters = /^FLUSH (?:\w+ )?STATUS\b/.test(head) ? 'FLUSH STATUS' : undefined
+  const status = findStatusRead(tokens, head)
+  // The statement may begin a measurement with the connection's counters.
+  const pinOfCounters = status?.hasCounters || /^FLUSH (?:\w+ )?STATUS\b/.test(head) ? COUNTERS_PIN : undefined
+  const end = /^(?:COMMIT|ROLLBACK)(?: WORK)?(?: AND(?: NO)? CHAIN)?( RELEASE)?$/.exec(head)
   return {
     action,
     variables: variables.filter(isPlainName),
     locks,
     releasesLock: has(/^RELEASE_(?:LOCK|ALL_LOCKS)$/),
     setsInsertId: tokens.some(({ source }, i) => source === 'LAST_INSERT_ID' && tokens[i + 2]?.source !== ')'),
-    setsFoundRows: action.is === 'select' && has(/^(?:SQL_CALC_FOUND_ROWS|INTO)\b/),
+    foundRows: foundRowsEffect(action, tokens),
+    releases: end === null ? undefined : end[1] === undefined ? 'by-completion-type' : 'always',
+    status,
     createsTable: /^CREATE (?:TEMPORARY )?TABLE /.test(head),
     pin: variables.every(isPlainName) ? pinOfCounters : 'a user variable with special characters in its name',
   }

@@ -85,14 +85,6 @@ export function sharingTests(servers: Servers): void {
     await assert.rejects(b.query('TABLE built'), { errno: 1146 })
   })
 
-  it("keeps a session's settings when their global values change", async (t) => {
-    const [a, b] = [await servers.connect(), await servers.connect()]
-    await servers.admin("SET GLOBAL time_zone = '+05:00', GLOBAL div_precision_increment = 8")
-    t.after(() => servers.admin('SET GLOBAL time_zone = DEFAULT, GLOBAL div_precision_increment = DEFAULT'))
-    await b.query('DO 0')
-    assert.doesNotMatch(`${await scalar(a, 'SELECT CONCAT(@@time_zone, 1 / 3)')}`, /05:00|33333/)
-  })
-
   it('refuses the items of a condition that it has not kept', async () => {
     const client = await servers.connect()
     await client.query("SIGNAL SQLSTATE '01000' SET TABLE_NAME = 'items'")

@@ -392,7 +392,7 @@ export function storedProgramTests(servers: Servers): void {
       assert.deepEqual(await transcript(steps, 'author', 'read-write'), await transcript(steps, 'author', 'direct'))
     })
 
-    it('neither pins ordinary statements nor adds queries to them', async () => {
+    it('neither pins ordinary statements nor adds queries to them', async (t) => {
       const client = await connect('caller', 'read-write')
       const statements = [
         'BEGIN',
@@ -401,14 +401,18 @@ export function storedProgramTests(servers: Servers): void {
         'SELECT COUNT(*) AS claim FROM noted, over_noted',
         'DELETE FROM t',
       ]
-      const questions = async () =>
-        Number(((await client.query("SHOW SESSION STATUS LIKE 'Questions'"))[0] as { Value: string }[])[0]!.Value)
+      await servers.admin("SET GLOBAL log_output = 'TABLE', GLOBAL general_log = ON")
+      t.after(() => servers.admin('SET GLOBAL general_log = OFF'))
+      const logged =
+        "SELECT COUNT(*) AS n FROM mysql.general_log WHERE user_host LIKE 'caller%' AND command_type = 'Query'"
+      const questions = async () => Number((await servers.admin(logged))[0]!.n)
       await client.query('SELECT twice(1)')
       // The pool checks for DDL once a second.
       await until('a round has only the statements of the client', async () => {
         const start = await questions()
         for (const sql of statements) await client.query(sql)
-        return (await questions()) - start === statements.length + 1
+        await client.ping()
+        return (await questions()) - start === statements.length
       })
       assert.equal(await servers.pinned(), 0)
     })

@@ -5,6 +5,7 @@ import { protocolTests } from './protocol.ts'
 import { randomSessionTests } from './random-sessions.ts'
 import { revocationTests } from './revocation.ts'
 import { Servers } from './servers.ts'
+import { sessionValueTests } from './session-values.ts'
 import { sharingTests } from './sharing.ts'
 import { storedProgramTests } from './stored-programs.ts'
 
@@ -18,6 +19,7 @@ export function mysqlPoolSuite(seeds: number, version?: string): void {
   randomSessionTests(servers, seeds)
   revocationTests(servers, seeds)
   storedProgramTests(servers)
+  sessionValueTests(servers)
   protocolTests(servers)
   forwardingTests(servers)
   sharingTests(servers)
