@@ -119,6 +119,7 @@ export class Dispatcher {
     if (server === undefined || !programs.mayContinueOn(server) || programs.needsCatalog(server, request))
       return undefined
     if (this.#showsOtherUser(server, request)) return undefined
+    programs.admit(request, server)
     const readsValues = valuesRead(request, this.state, programs.latestCatalog(server)) !== 0
     return !readsValues && isReady(this.state, server, request) ? server : undefined
   }
@@ -199,6 +200,7 @@ export class Dispatcher {
         return this.#prepare(role, request)
       }
     }
+    if (request !== undefined) programs.admit(request, server)
     if (request === undefined || !isReady(state, server, request)) await this.#replay(server, request)
     const values = request === undefined ? 0 : valuesRead(request, state, programs.latestCatalog(server))
     if (values !== 0) await this.#restoreValues(server, values)
@@ -472,6 +474,7 @@ export class Dispatcher {
   noteSent(server: MysqlConnection): void {
     if (server.target.role === 'writer') this.#position.hasWrittenSince = true
     if (!this.state.hasCountsOn(server)) this.state.foundRows.isOnServer = false
+    this.#options.programs.noteSent(server)
     this.lease.keepAlive()
   }
 

@@ -1,4 +1,5 @@
 /** Keeps a `ProgramCatalog` for each instance and set of privileges, and reads it again after DDL. */
+
 import { setTimeout as pause } from 'node:timers/promises'
 import type { ServerTarget } from '../../interface/pool-protocol.ts'
 import { FACT_AGE_MS_MAX } from '../../pooling/catalog-cache.ts'
@@ -11,6 +12,7 @@ import {
 } from '../stored-programs/definitions.ts'
 import { ProgramCatalog } from '../stored-programs/program-catalog.ts'
 import { ddlCount, type Header, readHeader, SUMMARY_VARIABLES } from '../stored-programs/publication.ts'
+import { type Counters, DROP_COUNTERS, hasCreations, type Snapshot } from '../stored-programs/transient-programs.ts'
 import { COMMAND, commandPacket, STATUS } from '../wire/messages.ts'
 import { clientError } from './client-errors.ts'
 import { type MysqlConnection, type OwnResponse, selectBytes } from './server-connection.ts'
@@ -18,6 +20,8 @@ import { type SessionState, settingTarget } from './session-state.ts'
 
 /** A session does not release its connection on the word of an older check. A check costs the server 0.5 ms. */
 const CHECK_MS = 1000
+/** After such a pause, a check precedes the next query, so that the DDL of the pause is not taken for concurrent. */
+const PAUSE_MS = 5000
 /** The polling for a summary after DDL. The analysis of a large catalog takes seconds. */
 const SUMMARY_WAIT_MS = { step: 10, max: 30_000 }
 /** A session waits while its user's definitions are analyzed: about 0.5 s for this size. Above it, the pool relies on the summary. */
@@ -25,13 +29,13 @@ const DEFINITION_BYTES_MAX = 1 << 20
 /** The limit for the definitions and summaries behind all catalogs, and the allowance for an entry itself. */
 const BYTES = { max: 64 << 20, entry: 4096 }
 
-/** A check that has not begun. It gets its catalog when it ends, unless it fails. */
+/** A check that has not begun. It gets its snapshot when it ends, unless it fails. */
 export interface NextCheck {
-  catalog?: ProgramCatalog
+  snapshot?: Snapshot
 }
 
 interface Entry {
-  catalog?: ProgramCatalog
+  snapshot?: Snapshot
   /** The id of the summary, and the counters of the other statements that the catalog depends on. */
   stamp?: string
   checkedAtMs: number
@@ -83,6 +87,9 @@ async function withPublished(
     entry.variable = (entry.variable + 1) % SUMMARY_VARIABLES.length
   }
 }
+
+const countersOf = (response: OwnResponse): Counters =>
+  Object.fromEntries(response.rows().map(([name, value]) => [name, Number(value)]))
 
 const headerPart = (text: string): string => `SUBSTRING_INDEX(${text}, ' ', 1)`
 
@@ -149,9 +156,9 @@ export class ProgramCache {
     return Math.max(sinceMs, nowMs - CHECK_MS, changedAtMs)
   }
 
-  /** Returns the catalog, however old it is. */
-  latest(server: MysqlConnection, privileges: string): ProgramCatalog | undefined {
-    return this.#entry(server, privileges).catalog
+  /** Returns the snapshot, however old it is. */
+  latest(server: MysqlConnection, privileges: string): Snapshot | undefined {
+    return this.#entry(server, privileges).snapshot
   }
 
   nextCheck(server: MysqlConnection, privileges: string): NextCheck {
@@ -160,58 +167,61 @@ export class ProgramCache {
 
   /** Whether a check has begun after `sinceMs`, and after the latest DDL that has passed through the pool. */
   isChecked(server: MysqlConnection, privileges: string, sinceMs: number): boolean {
-    return this.#entry(server, privileges).checkedAtMs >= Math.max(sinceMs, this.#changedAtMs)
+    return (
+      this.#entry(server, privileges).checkedAtMs >= Math.max(sinceMs, this.#changedAtMs, performance.now() - PAUSE_MS)
+    )
   }
 
   /** @returns undefined unless the catalog was checked recently, and after `sinceMs` */
   current(server: MysqlConnection, privileges: string, sinceMs: number): ProgramCatalog | undefined {
-    const { catalog, checkedAtMs } = this.#entry(server, privileges)
-    return checkedAtMs >= this.#dueAtMs(server, sinceMs) ? catalog : undefined
+    const { snapshot, checkedAtMs } = this.#entry(server, privileges)
+    return checkedAtMs >= this.#dueAtMs(server, sinceMs) ? snapshot?.catalog : undefined
   }
 
   /**
-   * Returns a current catalog. Sessions share their checks.
+   * Returns a current snapshot. Sessions share their checks.
    * @param server has the state, and no transaction, whose snapshot would show earlier definitions
    * @throws ClientError @throws ServerLost
    */
-  async read(
-    state: SessionState,
-    server: MysqlConnection,
-    privileges: string,
-    sinceMs: number,
-  ): Promise<ProgramCatalog> {
+  async read(state: SessionState, server: MysqlConnection, privileges: string, sinceMs: number): Promise<Snapshot> {
     const entry = this.#entry(server, privileges)
     const dueAtMs = this.#dueAtMs(server, sinceMs)
     while (entry.checkedAtMs < dueAtMs) {
       if (entry.checking === undefined) {
-        entry.checking = this.#check(entry, runnerFor(state, server), server.target.role === 'reader').finally(() => {
+        entry.checking = this.#check(entry, runnerFor(state, server), server.target).finally(() => {
           entry.checking = undefined
         })
         await entry.checking
       } else await entry.checking.catch(() => {})
     }
-    return entry.catalog!
+    return entry.snapshot!
   }
 
-  async #check(entry: Entry, run: Run, isReader: boolean): Promise<void> {
+  async #check(entry: Entry, run: Run, target: ServerTarget): Promise<void> {
+    const isReader = target.role === 'reader'
     const startMs = performance.now()
-    const { next } = entry
+    const { next, snapshot: previous } = entry
     entry.next = {}
     const others = ['Com_grant', ...(isReader ? ['Com_create_table', 'Com_alter_table'] : [])]
-    const names = [...new Set([...DDL_COUNTERS, ...others])]
+    const names = [...new Set([...DDL_COUNTERS, ...DROP_COUNTERS, ...others])]
     const [counted, published] = await withPublished(entry, run, showCounters(names), headerPart)
     const [counters, first] = [counted.rows(), readHeader(published)]
     if (counters.length < names.length) throw clientError('Aborted', 'The proxy cannot read the status of the instance')
     // The supervisor of an earlier release publishes nothing, and its server lacks the first variable.
     const isSilent = first === undefined && entry.variable > 0
-    const id = isSilent ? '' : (await awaitSummary(entry, run, first, ddlCount(counters))).id
-    const stamp = `${id} ${counters.filter(([name]) => others.includes(name!))}`
-    if (stamp !== entry.stamp)
-      entry.catalog = isSilent ? ProgramCatalog.UNKNOWN : await this.#load(entry, run, isReader)
+    const header = isSilent ? undefined : await awaitSummary(entry, run, first, ddlCount(counters))
+    const stamp = `${header?.id} ${counters.filter(([name]) => others.includes(name!))}`
+    const known = isSilent ? ProgramCatalog.UNKNOWN : stamp === entry.stamp ? previous?.catalog : undefined
+    const catalog = known ?? (await this.#load(entry, run, isReader))
+    const atStart = countersOf(counted)
+    const isQuiet = previous === undefined || (known !== undefined && !hasCreations(previous.ended, atStart))
+    const begun = isQuiet ? atStart : countersOf((await run(showCounters(names)))[0]!)
+    const ended = header?.ddlCount === -1 ? (previous?.ended ?? atStart) : atStart
+    entry.snapshot = { instance: target.name, catalog, ended, begun }
     if (stamp !== (entry.stamp ?? stamp)) this.#onChange()
     entry.stamp = stamp
     entry.checkedAtMs = startMs
-    next.catalog = entry.catalog!
+    next.snapshot = entry.snapshot
   }
 
   async #load(entry: Entry, run: Run, isReader: boolean): Promise<ProgramCatalog> {

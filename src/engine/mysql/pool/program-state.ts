@@ -4,13 +4,17 @@
  * After a transaction, the session *settles* by the cached catalog, and releases its connection. DDL may have bypassed the pool, so
  * it does not continue on another connection until a check that began after the transaction has *confirmed* the result.
  */
+
 import type { ServerRole } from '../../interface/pool-protocol.ts'
 import type { ProgramCatalog } from '../stored-programs/program-catalog.ts'
-import { EFFECT, type Effects } from '../stored-programs/program-effects.ts'
+import { combine, EFFECT, type Effects } from '../stored-programs/program-effects.ts'
+import { codeOf } from '../stored-programs/references.ts'
+import type { Snapshot } from '../stored-programs/transient-programs.ts'
 import { ClientError, clientError, ReplayFailed } from './client-errors.ts'
 import { SERVER_ID_PIN } from './connection-values.ts'
+import { subjectOf } from './destination.ts'
 import type { NextCheck, ProgramCache } from './program-cache.ts'
-import { noteCalls, type ProgramUses } from './program-uses.ts'
+import { effectsOfText, noteCalls, type ProgramUses } from './program-uses.ts'
 import type { Request } from './request.ts'
 import type { MysqlConnection, Tenancy } from './server-connection.ts'
 import type { Account } from './server-login.ts'
@@ -27,6 +31,11 @@ const UNREPORTED =
   EFFECT.releasesLocks |
   EFFECT.setsInsertId |
   EFFECT.readsConnectionId
+/** The text and the effects that depend on user variables or named locks. */
+const STATE_USE = {
+  text: /(?<!@)@(?!@)|\b(?:(?:get|release|is_free|is_used)_lock|release_all_locks)\b/i,
+  flags: EFFECT.namesVariables | EFFECT.takesLocks | EFFECT.releasesLocks,
+}
 /** A session with more unconfirmed text causes a check, which costs less than its memory and its names. */
 const UNCONFIRMED_BYTES_MAX = 1 << 18
 /** Only a check that runs or has failed keeps an earlier batch. */
@@ -62,8 +71,10 @@ const LOST_STATE = 'The proxy has lost session state that a routine, trigger or 
 const MISROUTED =
   'The proxy ran a routine or view on a reader just after it was changed: its writes or locks may be missing'
 
-const isConfirmed = ({ uses, assumed, check: { catalog } }: Batch): boolean =>
-  catalog !== undefined && !uses.exceed(catalog, assumed, UNREPORTED | uses.writerFlags)
+const TRANSIENT = 'a routine or trigger that was dropped before the proxy could analyze it'
+
+const isConfirmed = ({ uses, assumed, check: { snapshot } }: Batch): boolean =>
+  snapshot !== undefined && !uses.exceed(snapshot.catalog, assumed, UNREPORTED | uses.writerFlags)
 
 export class ProgramState {
   readonly #state: SessionState
@@ -75,6 +86,9 @@ export class ProgramState {
   #unconfirmed: Batch[] = []
   #origin: Origin | undefined
   #failure: string | undefined
+  #whenSent: Snapshot | undefined
+  /** The place where a transient program may have left state; `lost` if there are several. */
+  #suspect: Tenancy | 'lost' | undefined
 
   constructor(state: SessionState, cache: ProgramCache, account: Account, loginAtMs: number) {
     this.#state = state
@@ -102,7 +116,7 @@ export class ProgramState {
   }
 
   latestCatalog(server: MysqlConnection): ProgramCatalog | undefined {
-    return this.#cache.latest(server, this.#privileges)
+    return this.#cache.latest(server, this.#privileges)?.catalog
   }
 
   currentCatalog(server: MysqlConnection): ProgramCatalog | undefined {
@@ -110,8 +124,44 @@ export class ProgramState {
   }
 
   /** @throws ClientError @throws ServerLost */
-  readCatalog(server: MysqlConnection, sinceMs = this.#sinceMs): Promise<ProgramCatalog> {
+  async readCatalog(server: MysqlConnection): Promise<ProgramCatalog> {
+    return (await this.#read(server, this.#sinceMs)).catalog
+  }
+
+  #read(server: MysqlConnection, sinceMs: number): Promise<Snapshot> {
     return this.#cache.read(this.#state, server, this.#privileges, sinceMs)
+  }
+
+  /** Called when a client's command is sent. Hot path. */
+  noteSent(server: MysqlConnection): void {
+    this.#whenSent = this.#cache.latest(server, this.#privileges)
+  }
+
+  /**
+   * The counters do not tell whose statement has run a transient program. Pinning or ending every session that may have would turn
+   * a deployment into an outage, so that waits for a command that depends on the program's state.
+   */
+  #noteTransient(uses: ProgramUses, after: Snapshot, tenancy: Tenancy | undefined): void {
+    if (this.#state.pins.has(TRANSIENT) || !uses.mayHaveRunTransient(after)) return
+    this.#suspect = tenancy !== undefined && (this.#suspect ?? tenancy) === tenancy ? tenancy : 'lost'
+  }
+
+  /** Pins the session if a command may use the state of a transient program. Hot path. @throws ReplayFailed if the connection lacks it */
+  admit(request: Request, server: MysqlConnection): void {
+    if (this.#suspect === undefined) return
+    const state = this.#state
+    const catalog = this.latestCatalog(server)
+    const usesState = ({ text: sql }: Pick<Request, 'text'>): boolean => {
+      if (sql === undefined) return request.isPartial
+      const text = { sql, schema: (request.statement?.context ?? state).schema, quoting: state.quotingOf(sql) }
+      if (STATE_USE.text.test(sql) && STATE_USE.text.test(codeOf(sql, text.quoting))) return true
+      return catalog !== undefined && (effectsOfText(text, catalog, STATE_USE.flags).flags & STATE_USE.flags) !== 0
+    }
+    if (!new Set([request, subjectOf(request, state)]).values().some(usesState)) return
+    if (this.#suspect === server.tenancy) state.pins.set(TRANSIENT)
+    else this.#failure = `The proxy may have lost the variables or locks of ${TRANSIENT}`
+    this.#suspect = undefined
+    this.checkFailure()
   }
 
   /** Reports a failure in response to a command, since drivers do not show an error that arrives between commands. @throws ReplayFailed */
@@ -149,13 +199,16 @@ export class ProgramState {
   /** Undefined if all transactions are confirmed. Hot path. */
   get origin(): Origin | undefined {
     const batches = this.#unconfirmed
-    while (batches.length > 0 && isConfirmed(batches[0]!)) batches.shift()
+    while (batches.length > 0 && isConfirmed(batches[0]!)) {
+      const { uses, check } = batches.shift()!
+      this.#noteTransient(uses, check.snapshot!, this.#origin!.tenancy)
+    }
     return batches.length > 0 ? this.#origin : undefined
   }
 
   /** Whether a check has found effects that the session has missed. */
   get #hasMissedEffects(): boolean {
-    return this.origin !== undefined && this.#unconfirmed[0]!.check.catalog !== undefined
+    return this.origin !== undefined && this.#unconfirmed[0]!.check.snapshot !== undefined
   }
 
   get #needsConfirmation(): boolean {
@@ -186,9 +239,13 @@ export class ProgramState {
 
   /** Settles statements that have run no program with effects, as far as the pool knows. Hot path. */
   trySettle(server: MysqlConnection, role: ServerRole): void {
-    if (!this.isDue) return
+    const uses = this.#state.programUses
+    if (uses === undefined) return
+    uses.before ??= this.#whenSent
+    if (!this.mayCheck) return
     const catalog = this.currentCatalog(server)
-    if (catalog !== undefined && !this.#needsConfirmation && !this.#hasEffects(catalog))
+    const before = uses.before?.catalog ?? catalog
+    if (catalog !== undefined && catalog === before && !this.#needsConfirmation && !this.#hasEffects(catalog))
       this.#defer(server, role, catalog)
   }
 
@@ -197,15 +254,25 @@ export class ProgramState {
     const state = this.#state
     const uses = state.programUses!
     try {
-      const cached = this.#needsConfirmation ? undefined : this.currentCatalog(server)
+      const cached = this.#needsConfirmation || uses.hasDefined ? undefined : this.currentCatalog(server)
       const assumed = this.latestCatalog(server)
-      const catalog = cached ?? (await this.readCatalog(server, performance.now()))
+      const fresh = cached === undefined ? await this.#read(server, performance.now()) : undefined
+      const catalog = cached ?? fresh!.catalog
       if (uses.exceed(catalog, assumed ?? catalog, uses.writerFlags)) this.#failure = MISROUTED
-      const effects = uses.effectsIn(catalog, ~EFFECT.needsWriter)
+      // A program may have been dropped since it ran.
+      const catalogs = new Set([catalog, uses.before?.catalog ?? catalog])
+      const effects = catalogs
+        .values()
+        .map((each) => uses.effectsIn(each, ~EFFECT.needsWriter))
+        .reduce(combine)
       markEffects(state, effects)
       if (!uses.isExplainedBy(effects)) state.pins.set(UNKNOWN_STATE)
-      if (cached === undefined) this.#judge(server, catalog)
-      else this.#defer(server, role, catalog)
+      if (fresh === undefined) this.#defer(server, role, catalog)
+      else {
+        this.#judge(server, fresh)
+        if (uses.hasDefined && uses.mayHaveRunTransient(fresh)) state.pins.set(TRANSIENT)
+        this.#noteTransient(uses, fresh, state.tenancyOn(server))
+      }
     } catch (error) {
       if (!(error instanceof ClientError)) throw error
       state.pins.set(unanalyzed(error))
@@ -223,7 +290,7 @@ export class ProgramState {
     const { origin } = this
     if (origin === undefined) return
     try {
-      this.#judge(server, await this.readCatalog(server, origin.endedAtMs))
+      this.#judge(server, await this.#read(server, origin.endedAtMs))
     } catch (error) {
       if (!(error instanceof ClientError) || !this.mayContinueOn(server)) throw error
       this.#state.pins.set(unanalyzed(error))
@@ -232,10 +299,12 @@ export class ProgramState {
   }
 
   /** @param latest was checked after the last transaction */
-  #judge(server: MysqlConnection, latest: ProgramCatalog): void {
+  #judge(server: MysqlConnection, latest: Snapshot): void {
     const isIntact = this.mayContinueOn(server)
     for (const { uses, assumed, check } of this.#unconfirmed) {
-      const actual = check.catalog ?? latest
+      const snapshot = check.snapshot ?? latest
+      const actual = snapshot.catalog
+      this.#noteTransient(uses, snapshot, this.#origin!.tenancy)
       if (uses.exceed(actual, assumed, uses.writerFlags)) this.#failure = MISROUTED
       if (!uses.exceed(actual, assumed, UNREPORTED)) continue
       if (!isIntact) this.#failure = LOST_STATE

@@ -3,10 +3,13 @@
  *
  * Hot path: text that names no program with effects is not lexed.
  */
+
 import type { ProgramCatalog } from '../stored-programs/program-catalog.ts'
 import { combine, EFFECT, type Effects, exceeds, NO_EFFECTS } from '../stored-programs/program-effects.ts'
-import { codeOf, REFERENCES_MAX, referencesIn } from '../stored-programs/references.ts'
+import { codeOf, isKeyOf, nameInKey, REFERENCES_MAX, referencesIn } from '../stored-programs/references.ts'
+import { type Snapshot, transientTypes } from '../stored-programs/transient-programs.ts'
 import type { Quoting } from '../wire/lexer.ts'
+import { isReadingFunction, RESERVED_WORDS } from './reads/built-in-functions.ts'
 
 export interface SqlText {
   readonly sql: string
@@ -53,6 +56,10 @@ export class ProgramUses {
   mayCascade = false
   /** The effects for which the pool would have chosen the writer instead of a reader. */
   writerFlags = 0
+  /** The latest snapshot when the first statement was sent. */
+  before: Snapshot | undefined
+  /** Whether the session itself has run DDL among these statements. */
+  hasDefined = false
   readonly #texts: SqlText[] = []
   #keys: Set<string> | undefined
   #bytes = 0
@@ -98,6 +105,25 @@ export class ProgramUses {
     if (actual === assumed || flags === 0) return false
     const known = [...this.#effectsIn(assumed, flags)]
     return this.#effectsIn(actual, flags).some((effects, i) => exceeds(effects, known[i]!, flags))
+  }
+
+  /** Whether a statement may have run a program that neither `before` nor a later snapshot has. */
+  mayHaveRunTransient(after: Snapshot): boolean {
+    const { before } = this
+    const types = before === undefined ? [] : transientTypes(before, after)
+    if (before === undefined || types.length === 0) return false
+    const mayRun = (key: string): boolean => {
+      // A known program may run any other.
+      if (before.catalog.has(key) || after.catalog.has(key)) return true
+      const name = nameInKey(key)
+      if (isKeyOf('function', key) && (RESERVED_WORDS.has(name) || isReadingFunction(name))) return false
+      return types.some((type) => isKeyOf(type === 'trigger' ? 'write' : type, key))
+    }
+    return (
+      this.unseen !== undefined ||
+      this.#keys !== undefined ||
+      this.#texts.some((text) => referencesOf(text).values().some(mayRun))
+    )
   }
 
   /** Whether the programs account for what the server has reported. */

@@ -117,12 +117,16 @@ function lexQuery(sql: string, quoting: Quoting): Analysis {
     const isDynamic = action.is === 'prepare' && action.text === undefined && statements.length > 0
     statements.push(isDynamic && mentionsLock ? { ...statement, pin: 'GET_LOCK in dynamic SQL' } : statement)
     mayHaveCounted ||= statement.foundRows === 'may-set'
-    hasSelected ||=
-      /^(?:rows|sets)$/.test(statement.foundRows ?? '') || action.is === 'call' || action.is === 'execute'
+    hasSelected ||= /^(?:rows|sets)$/.test(statement.foundRows ?? '') || action.is === 'call' || action.is === 'execute'
   }
   if (statements.length === 0) return OTHER
   edits.push(...substitutions)
-  return { statements, substitutions, inheritsFoundRows, rewritten: edits.length > 0 ? applyEdits(sql, edits) : undefined }
+  return {
+    statements,
+    substitutions,
+    inheritsFoundRows,
+    rewritten: edits.length > 0 ? applyEdits(sql, edits) : undefined,
+  }
 }
 
 /**

@@ -311,6 +311,7 @@ export class Session implements PooledSession, Borrower, Killable {
     this.#sequence = 0
     if (forwardedAtMs !== undefined) this.#client.countForwarding('statement', performance.now() - forwardedAtMs)
     if (tracker.hasDefined) {
+      if (this.#state.programUses !== undefined) this.#state.programUses.hasDefined = true
       this.#shared.classifier.forget()
       this.#shared.programs.forget()
       this.#shared.admissions.forget()

@@ -7,6 +7,8 @@ export interface Definition {
   readonly name: string
   /** Empty if the user may not read it. */
   readonly body: string
+  /** The own name of a routine or trigger, and the time of its creation. */
+  readonly creation?: string
 }
 
 /** A longer body counts as unreadable, as it is analyzed in one step. */
@@ -22,8 +24,9 @@ export const showCounters = (names: readonly string[]): string =>
   `SHOW GLOBAL STATUS WHERE Variable_name IN (${names.map((name) => `_ascii'${name}'`)})`
 
 /** Users cannot create programs in these schemas. */
-const rowsOf = (table: string, type: string, schema: string, name: string, body: string): string =>
-  `SELECT CAST(${type} AS BINARY) AS t, CAST(${schema} AS BINARY) AS s, CAST(${name} AS BINARY) AS n, CAST(${body} AS BINARY) AS b
+const rowsOf = (table: string, type: string, schema: string, name: string, body: string, creation = 'NULL'): string =>
+  `SELECT CAST(${type} AS BINARY) AS t, CAST(${schema} AS BINARY) AS s, CAST(${name} AS BINARY) AS n, CAST(${body} AS BINARY) AS b,
+    CAST(${creation} AS BINARY) AS c
     FROM information_schema.${table} WHERE ${schema} NOT IN (_ascii'mysql', _ascii'sys')`
 
 const PROGRAMS = [
@@ -34,8 +37,16 @@ const PROGRAMS = [
     'routine_schema',
     'routine_name',
     "IF(routine_body = _ascii'SQL', routine_definition, NULL)",
+    'CONCAT(routine_name, created)',
   ),
-  rowsOf('triggers', "_ascii'trigger'", 'event_object_schema', 'event_object_table', 'action_statement'),
+  rowsOf(
+    'triggers',
+    "_ascii'trigger'",
+    'event_object_schema',
+    'event_object_table',
+    'action_statement',
+    'CONCAT(trigger_name, created)',
+  ),
   rowsOf('views', "_ascii'view'", 'table_schema', 'table_name', 'view_definition'),
 ]
 const LOCAL_TABLES = `${rowsOf('tables', "_ascii'local'", 'table_schema', 'table_name', 'NULL')}
@@ -51,11 +62,11 @@ export const selectDefinitionBytes = (withLocalTables: boolean): string =>
 
 /** Selects the rows for `readDefinition`. */
 export const selectDefinitions = (withLocalTables: boolean): string =>
-  select(['HEX(t)', 'HEX(s)', 'HEX(n)', `IF(LENGTH(b) <= ${BODY_BYTES_MAX}, HEX(b), NULL)`], withLocalTables)
+  select(['HEX(t)', 'HEX(s)', 'HEX(n)', `IF(LENGTH(b) <= ${BODY_BYTES_MAX}, HEX(b), NULL)`, 'HEX(c)'], withLocalTables)
 
 export function readDefinition(row: readonly (string | null | undefined)[]): Definition {
-  const [type = '', schema = '', name = '', body = ''] = row.map((hex) =>
+  const [type = '', schema = '', name = '', body = '', creation = ''] = row.map((hex) =>
     Buffer.from(hex ?? '', 'hex').toString('latin1'),
   )
-  return { type: type.toLowerCase() as Definition['type'], schema, name, body }
+  return { type: type.toLowerCase() as Definition['type'], schema, name, body, creation }
 }

@@ -46,6 +46,8 @@ const keysOf = ({ type, schema, name }: Definition): string[] =>
 const SLICE_MS = 5
 /** An entry of a summary is `DIGEST:WORD:FLAGS`. The digest begins with the first letter of its kind. */
 const ENTRY = /([\w-]+):(\d+):(\d+)/g
+/** A further entry identifies each routine and trigger, and begins with the first letter of its type. */
+const CREATION = /#[\w-]+/g
 const digestOf = (key: string): string => key[0] + hash('sha256', key, 'base64url').slice(0, 8)
 
 export class ProgramCatalog {
@@ -55,6 +57,7 @@ export class ProgramCatalog {
   /** The flags by the hashes of `wordOf`. */
   readonly #words = new Map<number, number>()
   readonly #total = { procedures: NO_EFFECTS, triggers: NO_EFFECTS, others: NO_EFFECTS }
+  readonly #creations = new Set<string>()
   /** The effects of a name that it does not have. */
   #unlisted = NO_EFFECTS
 
@@ -79,6 +82,10 @@ export class ProgramCatalog {
   /** Yields after each small step. */
   *#build(definitions: readonly Definition[], summary: string): Generator<unknown> {
     for (const [, digest, , flags] of summary.matchAll(ENTRY)) yield this.#published.set(digest!, Number(flags))
+    for (const [entry] of summary.matchAll(CREATION)) yield this.#creations.add(entry)
+    // Only the supervisor sees all programs, and always in the same time zone.
+    for (const { type, schema, creation } of summary === '' ? definitions : [])
+      if (creation) yield this.#creations.add(`#${digestOf(`${type}\0${schema}\0${creation}`)}`)
     const readable = new Set<string>()
     for (const key of definitions.values().flatMap(keysOf)) {
       this.#effects.set(key, NO_EFFECTS)
@@ -148,6 +155,11 @@ export class ProgramCatalog {
     return this.#effects.has(key) || this.#inSummary(key) !== undefined
   }
 
+  /** Returns the number of routines or triggers that an earlier catalog lacks. */
+  countNew(type: Definition['type'], earlier: ProgramCatalog): number {
+    return [...this.#creations.difference(earlier.#creations)].filter((entry) => entry[1] === type[0]).length
+  }
+
   /** Rules out, without lexing, that SQL has any of some effects. Hot path of `npm run bench -- pool`. */
   mayHave(sql: string, flags: number): boolean {
     const matches = (word: number): boolean => ((this.#words.get(word) ?? 0) & flags) !== 0
@@ -179,6 +191,7 @@ export class ProgramCatalog {
   /** All users can read the summary, so it contains no names or text. */
   get summary(): string {
     return Array.from(this.#effects, ([key, { flags }]) => `${digestOf(key)}:${flags && wordOf(key)}:${flags}`)
+      .concat([...this.#creations])
       .sort()
       .join(' ')
   }

@@ -12,7 +12,10 @@ const COUNTED = [
   ...['INSERT INTO sink VALUES (1), (2)', 'DELETE FROM sink WHERE v = 9', 'SET @a = (SELECT MAX(v) FROM seven)'],
   ...['SHOW CREATE TABLE seven', 'SHOW GRANTS', 'CHECK TABLE seven', 'SHOW TABLES', 'DESC seven', 'SELECT nothing'],
   ...['(TABLE seven LIMIT 2, 2)', 'SELECT v FROM seven LIMIT 2, 2 /* traced */', 'SHOW COUNT(*) WARNINGS'],
-  ...['SELECT v FROM (TABLE seven LIMIT 2, 2) AS d', "PREPARE p FROM 'TABLE seven LIMIT 2, 2'; EXECUTE p; DROP PREPARE p"],
+  ...[
+    'SELECT v FROM (TABLE seven LIMIT 2, 2) AS d',
+    "PREPARE p FROM 'TABLE seven LIMIT 2, 2'; EXECUTE p; DROP PREPARE p",
+  ],
 ]
 const UNCOUNTED = [
   ...['UPDATE seven SET w = w + 1 WHERE v < 4', 'UPDATE seven SET w = 0 WHERE FALSE', 'DO 0', 'CALL idle()'],
@@ -132,6 +135,8 @@ export function sessionValueTests(servers: Servers): void {
 
     it('ends a session that may not assign the value of its login', async (t) => {
       const client = await servers.connect()
+      // A connection that was reset before the change would still have the value.
+      await (await servers.connect()).query('DO 0')
       await setGlobal(t, { sql_generate_invisible_primary_key: 1 })
       await assert.rejects(
         client.query('CREATE TABLE keyless (v INT)'),

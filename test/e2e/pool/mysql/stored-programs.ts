@@ -115,7 +115,7 @@ const CASES: Readonly<Record<string, readonly string[]>> = {
 
 export function storedProgramTests(servers: Servers): void {
   const connect = (user: string, route: Route): Promise<Connection> =>
-    servers.connect({ user, database: 'programs' }, route)
+    servers.connect({ user, database: 'programs', multipleStatements: true }, route)
 
   /** DDL through the pool ends its reuse of verified logins. */
   async function forgetLogins(): Promise<void> {
@@ -246,6 +246,46 @@ export function storedProgramTests(servers: Servers): void {
           await direct.query('DROP TRIGGER marking')
           await servers.replicate()
         }
+    })
+
+    it('keeps the state of a procedure that the same command drops', async () => {
+      const create = "CREATE PROCEDURE brief() SELECT 'brief' INTO @tenant"
+      const run = 'CALL brief(); DROP PROCEDURE brief'
+      for (const steps of [[create, run], [`${create}; ${run}`]])
+        assert.equal((await transcript([...steps, TENANT], 'author', 'read-write')).at(-1), '[{"@tenant":"brief"}]')
+    })
+
+    it('notices a trigger that was created and dropped elsewhere between two checks', async (t) => {
+      const direct = await connect('author', 'direct')
+      await direct.query('CREATE TABLE late (v INT)')
+      t.after(() => servers.admin('DROP TABLE programs.late'))
+      for (const isShared of [true, false]) {
+        const [client, stranger] = [await connect('author', 'read-write'), await connect('author', 'read-write')]
+        for (const sql of ["SET @tenant = 'old'", 'BEGIN']) await client.query(sql)
+        await direct.query("CREATE TRIGGER marking AFTER INSERT ON late FOR EACH ROW SELECT 'new' INTO @tenant")
+        // The chained transaction releases the table, and puts off the check.
+        for (const sql of ['INSERT INTO late VALUES (1)', 'COMMIT AND CHAIN']) await client.query(sql)
+        await direct.query('DROP TRIGGER marking')
+        await client.query('COMMIT')
+        if (isShared) await stranger.query('DO 0')
+        await client.query("INSERT INTO t VALUES ('a@b.c')")
+        assert.equal(await servers.pinned(), 0)
+        assert.equal(await scalar(client, TENANT).catch(({ errno }) => errno), isShared ? 1152 : 'new')
+      }
+    })
+
+    it('does not take a replaced trigger for one that it has missed', async (t) => {
+      const direct = await connect('author', 'direct')
+      const create = 'CREATE TRIGGER marking AFTER INSERT ON late FOR EACH ROW DO 0'
+      for (const sql of ['CREATE TABLE late (v INT)', create]) await direct.query(sql)
+      t.after(() => servers.admin('DROP TABLE programs.late'))
+      const [client, stranger] = [await connect('caller', 'read-write'), await connect('caller', 'read-write')]
+      // An open transaction has no checks, which could find the DDL running.
+      for (const sql of ["SET @tenant = 'old'", 'BEGIN', 'DELETE FROM t']) await client.query(sql)
+      for (const sql of ['DROP TRIGGER marking', create]) await direct.query(sql)
+      for (const sql of ['INSERT INTO late VALUES (1)', 'COMMIT']) await client.query(sql)
+      await stranger.query('DO 0')
+      assert.equal(await scalar(client, TENANT), 'old')
     })
 
     it('reports a write that a reader has swallowed, because its procedure was just changed elsewhere', async () => {

@@ -1,0 +1,42 @@
+/** Finds signs of a routine or trigger that was created after one reading of the catalog, and dropped before a later one. Pure. */
+import type { ProgramCatalog } from './program-catalog.ts'
+
+/** The counters of the statements that remove each type. */
+const DROPS = {
+  function: ['Com_drop_function', 'Com_drop_db'],
+  procedure: ['Com_drop_procedure', 'Com_drop_db'],
+  trigger: ['Com_drop_trigger', 'Com_drop_table', 'Com_drop_db'],
+}
+
+export type TransientType = keyof typeof DROPS
+export type Counters = Readonly<Record<string, number>>
+
+const TYPES = Object.keys(DROPS) as TransientType[]
+export const DROP_COUNTERS: readonly string[] = Object.values(DROPS).flat()
+
+/** A catalog, between two readings of its instance's DDL counters. */
+export interface Snapshot {
+  readonly instance: string
+  readonly catalog: ProgramCatalog
+  /** Counts only statements that the catalog reflects. */
+  readonly ended: Counters
+  /** Counts all statements that it may reflect. */
+  readonly begun: Counters
+}
+
+export const hasCreations = (before: Counters, after: Counters): boolean =>
+  TYPES.some((type) => before[`Com_create_${type}`] !== after[`Com_create_${type}`])
+
+/** Returns the types with a drop, and with more creations than new programs. Failed and running statements count too. */
+export function transientTypes(before: Snapshot, after: Snapshot): readonly TransientType[] {
+  if (before.instance !== after.instance) return []
+  const rise = (name: string): number => after.begun[name]! - before.ended[name]!
+  return TYPES.filter((type) => {
+    const created = rise(`Com_create_${type}`)
+    return (
+      created > 0 &&
+      DROPS[type].some((name) => rise(name) > 0) &&
+      created > after.catalog.countNew(type, before.catalog)
+    )
+  })
+}
