@@ -1,7 +1,7 @@
 /** Follows `FOUND_ROWS()`, which no response reports. Pure. */
 
 /**
- * What a statement does to the count.
+ * The effect of a statement on the count.
  * - `rows`: sets it to the number of rows that it returns or skips.
  * - `sets`: sets it to a number that the pool reads back.
  * - `may-set`: sets or keeps it, depending on its plan. Reading that back would cost each `UPDATE` a query.

@@ -5,16 +5,7 @@
 import { clientError, ReplayFailed } from './client-errors.ts'
 import { hexLiteral } from './inspection.ts'
 import { type MysqlConnection, type OwnResponse, selectBytes } from './server-connection.ts'
-import { type SessionState, settingTarget } from './session-state.ts'
-
-export interface LoginDefaults {
-  /** The variables with both scopes, as the server lists them. */
-  readonly names: readonly string[]
-  /** Selects their session values. */
-  readonly query: string
-  /** The instance, and its values as a JSON array. Undefined: the session takes those of its next connection. */
-  readonly source: { readonly instance: string; readonly json: string } | undefined
-}
+import { type LoginDefaults, type SessionState, settingTarget } from './session-state.ts'
 
 /** The variables that are not compared, as each lengthens every replay. */
 const EXEMPT = [

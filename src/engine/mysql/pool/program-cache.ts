@@ -20,7 +20,7 @@ import { type SessionState, settingTarget } from './session-state.ts'
 
 /** A session does not release its connection on the word of an older check. A check costs the server 0.5 ms. */
 const CHECK_MS = 1000
-/** After such a pause, a check precedes the next query, so that the DDL of the pause is not taken for concurrent. */
+/** A check precedes the first query after such a pause, so that the DDL of the pause is not taken for concurrent. */
 const PAUSE_MS = 5000
 /** The polling for a summary after DDL. The analysis of a large catalog takes seconds. */
 const SUMMARY_WAIT_MS = { step: 10, max: 30_000 }

@@ -4,7 +4,6 @@ import type { Consistency } from '../../interface/pool-protocol.ts'
 import type { Quoting } from '../wire/lexer.ts'
 import { STATUS } from '../wire/messages.ts'
 import { FoundRows } from './found-rows.ts'
-import type { LoginDefaults } from './login-defaults.ts'
 import { Pins } from './pins.ts'
 import type { ProgramUses } from './program-uses.ts'
 import type { Analysis } from './query-analysis.ts'
@@ -14,6 +13,16 @@ export interface Value {
   readonly text: string | null
   /** An expression for the value with its type and collation. */
   readonly literal: string
+}
+
+/** The global values at the login, which `login-defaults.ts` keeps. */
+export interface LoginDefaults {
+  /** The variables with both scopes, as the server lists them. */
+  readonly names: readonly string[]
+  /** Selects their session values. */
+  readonly query: string
+  /** The instance, and its values as a JSON array. Undefined: the session takes those of its next connection. */
+  readonly source: { readonly instance: string; readonly json: string } | undefined
 }
 
 /** The state after the login and `InitQuery`. */
