@@ -26,6 +26,7 @@ const CLIENT_WRITE = 'a client has written to the read-only cluster, just after 
 async function permanentFailure(
   replica: ReplicaChannel,
   { isManaged }: Channel,
+  source: Session,
   status: Row,
 ): Promise<string | undefined> {
   // The own transactions of an import can be replicated ones without a GTID. Its comparison finds the write instead.
@@ -37,7 +38,7 @@ async function permanentFailure(
     FROM performance_schema.replication_applier_status_by_worker
     WHERE channel_name = ${replica.name} AND last_error_number <> 0 ORDER BY last_error_timestamp LIMIT 1`)
   const error = { number: Number(ofWorker?.number), message: `${ofWorker?.message ?? status.Last_SQL_Error}` }
-  if (!isManaged && (await applyRefusedRevoke(replica, error))) return undefined
+  if (!isManaged && (await applyRefusedRevoke(replica, source, error))) return undefined
   const message = error.message.replace(/^Worker .*?; /, '').replace(/\bIDENTIFIED\b.*/is, '...')
   return `a change of the source cannot be applied: ${message}`
 }
@@ -72,7 +73,7 @@ export async function keepFollowing(replica: ReplicaChannel, channel: Channel, s
     if (positioning.by === 'file' && positioning.serverUuid !== serverUuid)
       return { is: 'broken', why: 'another server has replaced the source, which only GTIDs could follow' }
     const status = (await replica.status()) ?? {}
-    const failure = await permanentFailure(replica, channel, status)
+    const failure = await permanentFailure(replica, channel, source, status)
     if (failure !== undefined) return { is: channel.isManaged ? 'outdated' : 'broken', why: failure }
     if (!runsWith(status, channel)) await replica.restart(channel, source.isEncrypted)
     else if (status.Replica_IO_Running === 'Yes')

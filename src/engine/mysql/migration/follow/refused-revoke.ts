@@ -5,10 +5,11 @@
  */
 import { type AccountName, accountText } from '../../accounts/account-state.ts'
 import { CONNECTION_ADMIN, SUSPENDED_CONNECTION_ADMIN } from '../../accounts/connection-admin.ts'
-import { identifier, MysqlError } from '../../sql/session.ts'
+import { identifier, literal, MysqlError } from '../../sql/session.ts'
 import { DEFAULT_QUOTING } from '../../wire/lexer.ts'
+import type { FilePosition } from '../catalog/log-position.ts'
 import { StatementEditor } from '../catalog/statement-editor.ts'
-import { unlessError } from '../connection/session.ts'
+import { type Session, unlessError } from '../connection/session.ts'
 import { isServiceUser } from '../load/account-statements.ts'
 import type { ReplicaChannel } from './replica-channel.ts'
 
@@ -19,7 +20,11 @@ const DENIALS = [1044, 1045, 1142, 1143, 1227, 1370, 3879]
 /** MySQL cuts a message at 1,024 bytes. */
 const MESSAGE_BYTES_MAX = 1020
 const FAILURE =
-  /^Worker \d+ failed executing transaction '([\w:-]+)' at \w+ log (\S*), end_log_pos (\d+); .*?' on query\. Default database: '(.*?)'\. Query: '(.*)'$/s
+  /^Worker \d+ failed executing transaction '([\w:-]+)' at \w+ log (\S*), end_log_pos (\d+); .*?' on query\. Default database: '(.*?)'\. Query: '(.*?)'?$/s
+/** Limits the size of a result. */
+const EVENTS_PER_QUERY = 1000
+/** The offset of a binary log's first event. */
+const LOG_START = 4
 
 /** @returns a statement for each account that is not the service's; undefined unless it is a `REVOKE` from named accounts */
 function revokesOf(sql: string, release: number): Buffer[] | undefined {
@@ -46,25 +51,57 @@ function revokesOf(sql: string, release: number): Buffer[] | undefined {
 }
 
 /**
+ * Reads the statement at which the applier has stopped from the source's binary log.
+ * @returns an empty text unless it has this beginning, as another server may have replaced the source
+ */
+async function readStatement(
+  replica: ReplicaChannel,
+  source: Session,
+  end: FilePosition,
+  beginning: string,
+): Promise<string> {
+  const status = await replica.status()
+  let offset = status?.Relay_Source_Log_File === end.file ? Number(status.Exec_Source_Log_Pos) : LOG_START
+  while (offset < end.offset) {
+    const events = await source.query(
+      `SHOW BINLOG EVENTS IN ${literal(end.file)} FROM ${offset} LIMIT ${EVENTS_PER_QUERY}`,
+    )
+    const sql = events
+      .find((each) => Number(each.End_log_pos) === end.offset)
+      ?.Info?.replace(/^use `(?:[^`]|``)+`; /, '')
+    // The cut can split a character.
+    if (sql?.startsWith(beginning.slice(0, -3))) return sql
+    const next = Number(events.at(-1)?.End_log_pos)
+    offset = next > offset ? next : end.offset
+  }
+  return ''
+}
+
+/**
  * @param error the first of a stopped applier. A worker reports it only after all earlier transactions have ended.
  * @returns whether the channel can be restarted
  */
 export async function applyRefusedRevoke(
   replica: ReplicaChannel,
+  source: Session,
   { number, message }: { readonly number: number; readonly message: string },
 ): Promise<boolean> {
   const { session } = replica
-  if (![...NO_SUCH_GRANT, ...DENIALS].includes(number) || Buffer.byteLength(message) > MESSAGE_BYTES_MAX) return false
-  const [, gtid = '', file = '', offset, database, sql = ''] = FAILURE.exec(message) ?? []
-  const statements = revokesOf(sql, session.release)
-  if (statements === undefined) return false
+  if (![...NO_SUCH_GRANT, ...DENIALS].includes(number)) return false
+  const [, gtid = '', file = '', offset, database, quoted = ''] = FAILURE.exec(message) ?? []
+  if (!/\bREVOKE\b/i.test(quoted)) return false
+  const end = { file, offset: Number(offset) }
   try {
+    const sql =
+      Buffer.byteLength(message) > MESSAGE_BYTES_MAX ? await readStatement(replica, source, end, quoted) : quoted
+    const statements = revokesOf(sql, session.release)
+    if (statements === undefined) return false
     if (database) await session.run(`USE ${identifier(database)}`)
     for (const statement of statements) await unlessError(NO_SUCH_GRANT, session.run(statement))
   } catch (error) {
     if (error instanceof MysqlError) return false
     throw error
   }
-  await replica.skip(gtid, { file, offset: Number(offset) })
+  await replica.skip(gtid, end)
   return true
 }
