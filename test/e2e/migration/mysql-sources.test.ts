@@ -50,6 +50,9 @@ const CASES = [
   },
 ] as const
 
+/** A POSIX rule with a summer time that no country has. */
+const UNKNOWN_ZONE = 'ODD-1ODD-2,M2.1.0,M7.1.0'
+
 const LATER_CHANGES = `${INSERT_ODD_VALUES};
   INSERT INTO shop_main.legacy VALUES (NULL, 'later');
   UPDATE shop_main.keyless SET weight = weight + 1 WHERE entry < 5;
@@ -133,7 +136,7 @@ describe('imports of MySQL servers', { skip: await mysqlProblem() }, () => {
 
   it('names problems with remedies, and copies once for a user with one database', async () => {
     const settings = { binlog_format: 'MIXED', binlog_ignore_db: 'scratch', lower_case_table_names: '1' }
-    await using source = await MysqlSource.start({ series: '5.7', settings })
+    await using source = await MysqlSource.start({ series: '5.7', settings, timeZone: UNKNOWN_ZONE })
     await source.query(`CREATE DATABASE blog; CREATE TABLE blog.Posts (id INT); INSERT INTO blog.posts VALUES (7);
       CREATE VIEW blog.recent AS SELECT * FROM blog.posts; CREATE USER blog IDENTIFIED BY 'secret'; GRANT ALL ON blog.* TO blog;
       CREATE DATABASE old; USE old; CREATE TABLE void (id INT) ENGINE=BLACKHOLE; CREATE PROCEDURE ranks() SELECT 1 AS rank;
@@ -148,6 +151,8 @@ describe('imports of MySQL servers', { skip: await mysqlProblem() }, () => {
         part,
       )
     assert.match(textOf(findings), /invalid views are left out: blog.stale/)
+    assert.match(textOf(findings), /^problem: the time zone of the source's host \(ODD\) is unknown/m)
+    await source.query("SET GLOBAL time_zone = '+01:00'")
     await assert.rejects(inspect({ password: 'wrong' }), /refuses the login/)
     await assert.rejects(inspect({ tls: 'require' }), /does not offer TLS/)
     const login = { user: 'blog', password: 'secret' }
@@ -164,6 +169,15 @@ describe('imports of MySQL servers', { skip: await mysqlProblem() }, () => {
     const notes = await importer.copy(target.local, channel, { follows: false, jobs: 4 }, stepContext())
     assert.match(textOf(notes), /definers are created .*: root@localhost/)
     assert.equal(await target.run('SELECT * FROM Blog.Recent'), '7')
+
+    await target.run('DROP DATABASE blog; DROP USER root@localhost')
+    await source.query(`CREATE TABLE blog.hits (n BIGINT) ENGINE=MyISAM; INSERT INTO blog.hits VALUES (0);
+      CREATE EVENT old.visits ON SCHEDULE AT NOW() DO BEGIN SET sql_log_bin = 0; LOOP UPDATE blog.hits SET n = n + 1; END LOOP; END`)
+    await until('the table changes', async () => (await source.query('SELECT n FROM blog.hits WHERE n > 0')).length > 0)
+    await assert.rejects(
+      importer.copy(target.local, channel, { follows: false, jobs: 1 }, stepContext()),
+      /blog.hits has other values in the source, and was copied without a lock/,
+    )
     await source.kill()
     await assert.rejects(inspect({}), { code: 'Unreachable' })
   })
