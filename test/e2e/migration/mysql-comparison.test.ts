@@ -86,6 +86,7 @@ const setup = (series: string) => `
   CREATE TABLE stopwords (value VARCHAR(30)); INSERT INTO stopwords VALUES ('other');
   SET GLOBAL innodb_ft_server_stopword_table = 'my_shop/stopwords';
   CREATE TABLE posts (body TEXT, FULLTEXT (body)); INSERT INTO posts VALUES ('the who'), ('other');
+  CREATE TABLE symbols (v CHAR(1) DEFAULT 0x8790, e ENUM('a', 0x8790)) CHARSET cp932;
   CREATE TABLE cache (n INT, KEY USING HASH (n)) ENGINE=MEMORY;
   CREATE TABLE legacy (n INT, KEY (n) KEY_BLOCK_SIZE=1024) ENGINE=MyISAM CHECKSUM=1 PACK_KEYS=1 DELAY_KEY_WRITE=1;
   CREATE TABLE mysql.misplaced (n INT);
@@ -104,7 +105,7 @@ const setup = (series: string) => `
   }`
 
 /** Statements that MySQL refuses to the applier, or whose grants are left out. */
-const LATER_REVOKES = `REVOKE DELETE ON *.* FROM 'dba'@'%', rdsadmin@localhost; REVOKE FILE ON *.* FROM dba;
+const LATER_REVOKES = `REVOKE DELETE ON *.* FROM 'dba'@'%', rdsadmin@localhost; REVOKE FILE ON *.* /* ${'longer than an error message '.repeat(40)} */ FROM dba;
   REVOKE SELECT ON my_shop.gone FROM former; INSERT INTO my_shop.cache VALUES (1); REVOKE ALL ON *.* FROM ops@10.0.0.1`
 
 const USE_UP_IDS = "BEGIN; INSERT INTO my_shop.parents (name) VALUES ('x'), ('y'); ROLLBACK"
@@ -114,6 +115,7 @@ const LIKES = "CONCAT_WS(',', HEX(r), HEX(s), HEX(icon), HEX(wide), f * 1e0, HEX
 const PROBES = {
   'labels with emoji': `SELECT ${LIKES} FROM likes`,
   'defaults and unused labels': `INSERT INTO no_likes (r) VALUES (DEFAULT), (4); SELECT ${LIKES} FROM no_likes`,
+  'characters with two codes': 'INSERT INTO symbols (e) VALUES (2); SELECT HEX(CONCAT(v, e)) FROM symbols',
   'stored columns': "SELECT CONCAT_WS(',', UNIX_TIMESTAMP(at), at, day, HEX(slot)) FROM sales ORDER BY id",
   'indexes of virtual columns': 'SELECT COUNT(*) FROM visits FORCE INDEX (hour) WHERE hour IN (2, 3)',
   'numbers in JSON': "SELECT HEX(REPLACE(REPLACE(doc, '.0,', ','), '.0]', ']')) FROM documents ORDER BY id",

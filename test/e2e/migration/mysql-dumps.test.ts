@@ -7,6 +7,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { gzipSync } from 'node:zlib'
+import type { Dump } from '../../../src/engine/interface/migration.ts'
+import { BUILT_IN_SRID_MAX } from '../../../src/engine/mysql/migration/catalog/spatial-systems.ts'
+import {
+  hasDuplicateCharacter,
+  hasUnassignedCodes,
+} from '../../../src/engine/mysql/migration/catalog/unicode-round-trip.ts'
 import { MYSQL_IMPORTER } from '../../../src/engine/mysql/migration/copy/importer.ts'
 import { MysqlInstance } from '../../support/engines/mysql-instance.ts'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
@@ -31,6 +37,8 @@ interface Case {
   readonly options?: readonly string[]
   /** The error unless `settings` are stated. */
   readonly refusal?: RegExp
+  /** Whether only the load can refuse it. */
+  readonly needsServer?: true
   readonly note?: RegExp
   readonly settings?: Readonly<Record<string, string>>
   /** Statements, of which the last returns one column that must be as in the source. */
@@ -50,9 +58,23 @@ const zoned = {
     FROM t ORDER BY at`,
 }
 
+const LAX = "SET sql_mode = '';"
+const CP932 = `CREATE TABLE t (v TEXT CHARSET cp932, doc JSON, e ENUM('日', '本') CHARSET cp932);
+  INSERT INTO t VALUES (0x8790955C, '["ä"]', 2), (0x81E0, JSON_ARRAY('ä', 1.50), 1)`
+const spatialSystem = (id: number) => `CREATE SPATIAL REFERENCE SYSTEM ${id} NAME 'own ${id}' DEFINITION
+  'GEOGCS["own",DATUM["own",SPHEROID["own",6378137,298]],PRIMEM["own",0],UNIT["degree",0.0174],AXIS["Lat",NORTH],AXIS["Lon",EAST]]'`
+const pointIn = (id: number) => `CREATE TABLE t (g POINT); INSERT INTO t VALUES (ST_SRID(POINT(1, 2), ${id}))`
+
 const CASES: Readonly<Record<string, Case>> = {
   zoned,
   zoned_compact: { ...zoned, options: ['--compact', '--skip-extended-insert'], series: '9.7' },
+  zoned_unquoted: { ...zoned, options: ['--skip-quote-names'] },
+  zoned_ansi: { ...zoned, options: ['--compatible=ansi'] },
+  local_default: {
+    setup: "CREATE TABLE t (at TIMESTAMP DEFAULT '2020-01-01')",
+    options: ['--skip-tz-utc'],
+    refusal: /--source-setting time_zone=/,
+  },
   local_times: {
     setup: "SET GLOBAL time_zone = '+08:00'; CREATE TABLE t (at TIMESTAMP); INSERT INTO t VALUES (NOW())",
     options: ['--skip-tz-utc'],
@@ -90,16 +112,97 @@ const CASES: Readonly<Record<string, Case>> = {
     refusal: /--default-character-set=utf8mb4/,
     series: '5.7',
   },
+  emoji_json: {
+    setup: `CREATE TABLE t (doc JSON) CHARSET utf8; INSERT INTO t VALUES ('"👍"')`,
+    refusal: /--default-character-set=utf8mb4/,
+    series: '5.7',
+  },
+  emoji_expression: {
+    setup: "CREATE TABLE t (a TEXT, b TEXT AS (CONCAT(a, '👍')) STORED); INSERT INTO t (a) VALUES ('a')",
+    options: ['--default-character-set=utf8mb4'],
+    probe: 'SELECT HEX(b) FROM t',
+    series: '5.7',
+  },
+  emoji_default: {
+    setup: "CREATE TABLE t (a CHAR(4) DEFAULT 'Why?', b CHAR(1) DEFAULT '👍')",
+    probe: 'INSERT INTO t () VALUES (); SELECT CONCAT(a, HEX(b)) FROM t',
+  },
+  emoji_compact: {
+    setup: "CREATE TABLE t (v TEXT); INSERT INTO t VALUES ('👍')",
+    options: ['--compact'],
+    refusal: /--set-charset/,
+    series: '5.7',
+  },
+  own_system: { setup: `${spatialSystem(900913)}; ${pointIn(900913)}`, refusal: /own_system.t.g \(SRID 900913\)/ },
+  own_system_hex: { setup: pointIn(900913), options: ['--hex-blob'], refusal: /SRID 900913/ },
+  own_system_column: { setup: 'CREATE TABLE t (g POINT SRID 900913)', refusal: /spatial reference system 900913/ },
+  reserved_system: { setup: `${spatialSystem(39)}; ${pointIn(39)}`, refusal: /SRID 39/, needsServer: true },
+  cp932: { setup: CP932, refusal: /which of its codes .*cp932.t.v.*=binary/ },
+  cp932_binary: {
+    setup: CP932,
+    options: ['--default-character-set=binary'],
+    probe: 'SELECT CONCAT(HEX(v), HEX(doc), e + 0, HEX(e)) FROM t',
+  },
+  cp932_default: { setup: 'CREATE TABLE t (v CHAR(1) DEFAULT 0x8790) CHARSET cp932', refusal: /which of its codes/ },
+  unassigned: {
+    setup: 'CREATE TABLE t (v TEXT) CHARSET cp1251; INSERT INTO t VALUES (0x98)',
+    note: /without a Unicode/,
+  },
+  empty_label: { setup: `${LAX} CREATE TABLE t (e ENUM('a', '')); INSERT INTO t VALUES (0)`, refusal: /label ''/ },
+  empty_member: { setup: "CREATE TABLE t (s SET('', 'a')); INSERT INTO t VALUES (3)", refusal: /label ''/ },
+  equal_labels: {
+    setup: `${LAX} CREATE TABLE t (e ENUM('a', 'Ä')); INSERT INTO t VALUES (2)`,
+    refusal: /labels that are equal/,
+    needsServer: true,
+  },
+  merged: {
+    setup: 'CREATE TABLE part (n INT) ENGINE=MyISAM; CREATE TABLE t (n INT) ENGINE=MERGE UNION=(part)',
+    refusal: /lack the rows .*merged.t/,
+  },
+  ordinary: {
+    setup: `${LAX} CREATE TABLE t (g POINT, e ENUM('a', '', ''), v TEXT CHARSET cp932, other TEXT, day DATE,
+        month CHAR(7) AS (DATE_FORMAT(day, '%Y-%m')));
+      INSERT INTO t VALUES (ST_SRID(POINT(1, 2), 4326), 'a', '日本', '≒', NOW(), DEFAULT), (NULL, NULL, '', '', 0, DEFAULT)`,
+    probe: "SELECT CONCAT_WS(',', HEX(g), e + 0, HEX(v), HEX(other), month) FROM t",
+  },
+}
+
+/** Returns the problems that `--check` reports. */
+async function problemsOf(dump: Dump): Promise<string> {
+  const { findings = [] } = (await MYSQL_IMPORTER.inspectDump(dump, INSPECTION)) ?? {}
+  return findings.flatMap(({ is, text, remedy }) => (is === 'problem' ? `${text}: ${remedy}` : [])).join('\n')
+}
+
+/** Converts all codes of one or two bytes, those of EUC with three, and the last of gb18030 to Unicode and back. */
+async function checkRoundTrips(source: MysqlSource): Promise<void> {
+  await source.query(`CREATE DATABASE codes; USE codes; CREATE TABLE codes (code VARBINARY(4)); INSERT INTO codes VALUES (0xFE39FE39);
+    INSERT INTO codes WITH RECURSIVE bytes (n) AS (SELECT 0 UNION SELECT n + 1 FROM bytes WHERE n < 255)
+      SELECT CHAR(a.n * 256 + b.n) FROM bytes a, bytes b WHERE a.n = 0 OR a.n > 0x80
+      UNION ALL SELECT CHAR(0x8f, a.n, b.n) FROM bytes a, bytes b WHERE a.n > 0xa0 AND b.n > 0xa0`)
+  for (const { Charset, Maxlen } of await source.query("SHOW CHARSET WHERE Charset NOT RLIKE '^(utf|ucs|binary)'")) {
+    const results = await source.query(`${LAX} USE codes;
+      CREATE TEMPORARY TABLE t (v VARCHAR(1) CHARSET ${Charset}) SELECT code, code AS v FROM codes WHERE LENGTH(code) <= ${Maxlen};
+      SELECT LEFT(CONVERT(v USING utf8mb4), 1) AS text FROM t
+      WHERE HEX(v) = HEX(code) AND HEX(CONVERT(CONVERT(v USING utf8mb4) USING ${Charset})) <> HEX(code)`)
+    const changed = new Set((results.at(-1) as unknown as object[]).flatMap(Object.values))
+    assert.equal(hasUnassignedCodes(`${Charset}`), changed.delete('?'), `${Charset}`)
+    const all = Array.from({ length: 0x10000 }, (_, code) => String.fromCharCode(code))
+    assert.deepEqual(new Set(all.filter((each) => hasDuplicateCharacter(each, `${Charset}`))), changed)
+  }
 }
 
 /** A dump gives the results of its source, or is refused. */
 async function checkCases(t: TestContext, source: MysqlSource, target: MysqlInstance): Promise<void> {
-  for (const [name, { setup, options = [], refusal, note, settings, probe, series = '8.0' }] of Object.entries(CASES))
+  for (const [
+    name,
+    { setup, options = [], refusal, needsServer, note, settings, probe, series = '8.0' },
+  ] of Object.entries(CASES))
     if (series === source.options.series)
       await t.test(name, async () => {
         await source.query(`CREATE DATABASE ${name} CHARSET utf8mb4; USE ${name}; ${setup}`)
         const path = await source.dump('--set-gtid-purged=OFF', ...options, name)
         if (refusal) await assert.rejects(loadDump(target, path, name), refusal)
+        assert.match(await problemsOf({ path, database: name }), refusal && !needsServer ? refusal : /^$/)
         if (note) assert.match(await loadDump(target, path, name), note)
         if (probe === undefined) return
         await target.run(`DROP DATABASE IF EXISTS ${name}`)
@@ -131,7 +234,11 @@ describe('dumps of MySQL and MariaDB', { skip: await mysqlProblem() }, () => {
       assert.doesNotMatch(notes, /invalid values|only as rows|character set/)
       await checkTraps(target, series !== '5.7')
       assert.equal(await target.run("SHOW DATABASES LIKE 'unused'; SELECT @@max_allowed_packet"), `${64 << 20}`)
+      assert.equal(await problemsOf({ path, database: 'unused', allowsInexact: true }), '')
+      const lastSrid = await target.run('SELECT MAX(srs_id) FROM information_schema.st_spatial_reference_systems')
+      assert.ok(Number(lastSrid) <= BUILT_IN_SRID_MAX)
       await checkCases(t, source, target)
+      if (series === '9.7') await t.test('knows the codes that Unicode loses', () => checkRoundTrips(source))
     })
 
   it('loads what a script says, or refuses it', async (t) => {
@@ -163,11 +270,27 @@ describe('dumps of MySQL and MariaDB', { skip: await mysqlProblem() }, () => {
         `${table('text')}USE mysql; CREATE USER jo; INSERT INTO qualified.t SELECT user FROM mysql.user WHERE user = 'jo';`,
         'jo',
       ],
+      modes: [
+        `${table('text')}SET @old = @@SESSION.sql_mode, sql_mode := 'NO_BACKSLASH_ESCAPES'; DO '\\';
+          SET @@sql_mode = @OLD; INSERT INTO t VALUES ('it\\'s');`,
+        "it's",
+      ],
+      computed_mode: [
+        `${table('text')}SET sql_mode = CONCAT(@@sql_mode, ',NO_BACKSLASH_ESCAPES'); INSERT INTO t VALUES (HEX('\\'));`,
+        '5C',
+      ],
+      unknown_label: [
+        `-- MySQL dump 10\n${LAX}${table("enum('a')")}INSERT INTO t VALUES (''), ('b');\n-- Dump completed`,
+        /invalid values in: unknown_label.t.v/,
+      ],
+      sequence: [`${table('int')}CREATE SEQUENCE ids;`, /line 2 .*CREATE SEQUENCE is not supported/],
       mysql: [table('int'), /mysql is a system schema: .*--database/],
     } as const
     for (const [name, [content, expected]] of Object.entries(cases))
       await t.test(name, async () => {
         await writeFile(path, content)
+        const isInFile = expected instanceof RegExp && !['lost_labels', 'adjusted', 'unknown_label'].includes(name)
+        assert.match(await problemsOf({ path, database: name }), isInFile ? expected : /^$/)
         if (expected instanceof RegExp) return assert.rejects(loadDump(target, path, name), expected)
         await loadDump(target, path, name)
         assert.equal(await target.run(`SET NAMES utf8mb4; SELECT LEFT(v, 9) FROM ${name}.t`), expected)
@@ -179,7 +302,7 @@ describe('dumps of MySQL and MariaDB', { skip: await mysqlProblem() }, () => {
     const inspection = await MYSQL_IMPORTER.inspectDump({ path, database: 'shop', settings }, INSPECTION)
     assert.match(textOf(inspection?.findings ?? []), /^problem: .*unknown: Europe\nproblem: .*: port$/)
     await writeFile(path, `USE named;\n${table("float, `c` char(1) DEFAULT '?'")}INSERT INTO t () VALUES ();`)
-    assert.equal(await check(), undefined)
+    assert.equal(await check(), 'note')
     assert.match(await loadDump(target, path, 'mysql'), /^note: .*truncation.*$/)
   })
 
@@ -210,8 +333,9 @@ describe('dumps of MySQL and MariaDB', { skip: await mysqlProblem() }, () => {
       [MARIADB.slice(0, MARIADB.indexOf('UNLOCK TABLES')), /truncated/],
       [Buffer.from(MARIADB.replace('😀', ''), 'latin1'), /another encoding/],
       [`USE plain;\n\\! touch ${marker}\n`, /line 2 .* not run/],
-      [`USE plain;\nLOAD DATA LOCAL INFILE '${path}' INTO TABLE pages;`, /disabled/],
-      [`USE plain;\nSELECT 1 INTO OUTFILE '${marker}';`, /denied/],
+      [`USE plain;\nLOAD DATA LOCAL INFILE '${path}' INTO TABLE pages;`, /LOAD DATA is not supported/],
+      [`USE plain;\nSELECT 1 INTO OUTFILE '${marker}';`, /INTO OUTFILE is not supported/],
+      [`USE plain;\nSELECT 1 INTO DUMPFILE '${marker}';`, /denied/],
       ["USE plain;\nUPDATE mysql.user SET super_priv = 'Y';", /denied/],
       ['USE plain;\nSET @a = 1, sql_log_bin = 0;', /denied/],
     ] as const

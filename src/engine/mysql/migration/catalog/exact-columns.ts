@@ -1,14 +1,15 @@
 /**
  * Restores what `SHOW CREATE TABLE` loses. It prints `?` for the characters of labels and defaults that utf8mb3 lacks, such as
- * emoji, and rounds `FLOAT` defaults to 6 digits.
+ * emoji, merges the codes of duplicate characters, and rounds `FLOAT` defaults to 6 digits.
  */
 import { EngineError } from '../../../interface/engine-error.ts'
 import { identifier, literal } from '../../sql/session.ts'
 import { DEFAULT_QUOTING } from '../../wire/lexer.ts'
 import { type Session, unlessDenied } from '../connection/session.ts'
-import { type ColumnDefinition, columnsOf, doubtfulLabels } from './column-definitions.ts'
+import { type ColumnDefinition, columnsOf, isDoubtful, labelsOf } from './column-definitions.ts'
 import { StatementEditor } from './statement-editor.ts'
 import { type ObjectName, quotedName, shownName } from './tables.ts'
+import { DUPLICATE_CHARACTERS } from './unicode-round-trip.ts'
 
 /** A temporary table, and the only object that an import creates in its source. */
 const LABELS_TABLE = 'borealis_labels'
@@ -32,7 +33,7 @@ async function readLabels(session: Session, table: ObjectName, column: ColumnDef
   if ((await unlessDenied(session.query(create))) === undefined)
     throw new EngineError(
       'OperationFailed',
-      `MySQL prints "?" for emoji, so the labels of ${shownName(table)}.${column.name} must be read through a temporary table: grant the user CREATE TEMPORARY TABLES`,
+      `MySQL prints emoji and some other characters ambiguously, so the labels of ${shownName(table)}.${column.name} must be read through a temporary table: grant the user CREATE TEMPORARY TABLES`,
     )
   const rows = indexes.map((i) => `(${i}, ${column.type === 'SET' ? 1n << BigInt(i) : i + 1})`)
   await session.run(`INSERT INTO ${copy} VALUES ${rows.join(', ')}`)
@@ -42,7 +43,7 @@ async function readLabels(session: Session, table: ObjectName, column: ColumnDef
 }
 
 async function restoreLabels(session: Session, table: ObjectName, editor: StatementEditor, column: ColumnDefinition) {
-  const doubtful = doubtfulLabels(editor, column)
+  const doubtful = labelsOf(editor, column).filter(({ text }) => isDoubtful(text, column))
   if (doubtful.length === 0) return
   const characterSet = await session.value(`SELECT character_set_name FROM information_schema.columns
     WHERE table_schema = ${literal(table.db)} AND table_name = ${literal(table.name)} AND column_name = ${literal(column.name)} LIMIT 1`)
@@ -61,7 +62,7 @@ async function restoreDefault(session: Session, table: ObjectName, editor: State
   if (at === undefined || !editor.isText(at)) return
   const value = `DEFAULT(${identifier(column.name)})`
   if (column.type === 'FLOAT') editor.replace(at, at, `'${await evaluate(session, table, `${value} * 1e0`)}'`)
-  else if (editor.valueAt(at).includes('?'))
+  else if (isDoubtful(editor.valueAt(at), column))
     editor.replace(at, at, `0x${await evaluate(session, table, `HEX(${value})`)}`)
 }
 
@@ -72,7 +73,7 @@ export async function withExactColumns(
   sql: string,
   readsLabels: boolean,
 ): Promise<string> {
-  if (!/\?|` float/.test(sql)) return sql
+  if (!/\?|` float/.test(sql) && !DUPLICATE_CHARACTERS.keys().some((name) => sql.includes(name))) return sql
   const editor = new StatementEditor(sql, DEFAULT_QUOTING, session.release)
   for (const column of columnsOf(editor)) {
     if (readsLabels) await restoreLabels(session, table, editor, column)

@@ -1,5 +1,5 @@
 import type { Importer } from '../../../interface/migration.ts'
-import { inspectDump } from '../dump/dump-header.ts'
+import { inspectDump } from '../dump/dump-check.ts'
 import { loadDump } from '../dump/dump-load.ts'
 import { copyServer } from './server-copy.ts'
 import { inspectServer } from './source-check.ts'

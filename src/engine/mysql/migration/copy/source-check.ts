@@ -11,6 +11,7 @@ import { type Definition, describeObject, listInvalidViews, readDefinitions } fr
 import { FindingList, naming, note, problem } from '../catalog/findings.ts'
 import { readGrantTables } from '../catalog/grant-tables.ts'
 import { readLogStatus } from '../catalog/log-position.ts'
+import { BUILT_IN_SRID_MAX, isSpatialType } from '../catalog/spatial-systems.ts'
 import { IN_SYSTEM_SCHEMA, isSystemObject } from '../catalog/system-objects.ts'
 import { isTransactional, listTables, ofUsers, quotedName, shownName, type Table } from '../catalog/tables.ts'
 import { targetVersion } from '../catalog/target-version.ts'
@@ -29,7 +30,6 @@ const CHECK_MS_MAX = 1_800_000
 const LONG_TERM_SERIES = ['8.0', '8.4', '9.7']
 /** ER_XAER_RMERR, which is the response to a user without XA_RECOVER_ADMIN. */
 const XA_DENIED = 1401
-const SPATIAL_TYPE = /^geom|point$|linestring$|polygon$/
 const OR_ONCE = 'or import with --no-follow'
 
 /** The reserved words that 8.0 has added, and syntax that it has removed. */
@@ -156,10 +156,9 @@ async function* checkTables({ session, tables }: Facts) {
         'add one',
       )
   }
-  if (session.release >= 80000 && tables.some(({ columns }) => columns.some(({ type }) => SPATIAL_TYPE.test(type)))) {
-    // MySQL reserves the other ids.
+  if (session.release >= 80000 && tables.some(({ columns }) => columns.some(({ type }) => isSpatialType(type)))) {
     const systems = await session.query(`SELECT srs_id AS id FROM information_schema.st_spatial_reference_systems
-      WHERE srs_id BETWEEN 32768 AND 59999999 OR srs_id BETWEEN 70000000 AND 1999999999`)
+      WHERE srs_id > ${BUILT_IN_SRID_MAX}`)
     yield* naming(
       systems.map(({ id }) => `${id}`),
       problem(

@@ -1,13 +1,7 @@
-/** Recognises a dump of MySQL or MariaDB by its beginning. */
-import { inItsFolder, openFile } from '../../../../system/files/confined-files.ts'
-import type { Finding, Importer } from '../../../interface/migration.ts'
+import type { Finding } from '../../../interface/migration.ts'
 import { type DumpOptions, readDumpHead } from '../../../migration/dump-file.ts'
-import { seriesOf } from '../../versions/versions.ts'
-import { naming, problem } from '../catalog/findings.ts'
-import { isTimeZone } from '../catalog/system-zone.ts'
+import { problem } from '../catalog/findings.ts'
 import { SYSTEM_DATABASES } from '../catalog/tables.ts'
-import { targetVersion } from '../catalog/target-version.ts'
-import { isCopied } from '../load/source-parameters.ts'
 
 /** Reaches beyond licence texts and long GTID sets. */
 const HEAD_BYTES = 256 << 10
@@ -16,6 +10,9 @@ const BANNER = /^-- (?:MySQL dump|MariaDB dump|phpMyAdmin SQL Dump|Adminer \S+ (
 const OWN_SYNTAX =
   /^(?:\/\*M?!\d{5}|DELIMITER |USE \S+;|(?:CREATE|DROP|INSERT) [A-Z ]{1,40}`)|\) ?ENGINE ?= ?\w|\bAUTO_INCREMENT\b/im
 const OTHER_FORMAT = /^PGDMP|^.{257}ustar|^(?:--\r?\n)?-- PostgreSQL database/s
+
+/** The encoding in which a shell or an editor has saved a dump. Its text then is UTF-8 here, whatever it declares. */
+type Conversion = 'UTF-16' | 'UTF-8'
 
 export interface DumpHeader {
   readonly isMariadb: boolean
@@ -27,12 +24,15 @@ export interface DumpHeader {
   readonly isCompact: boolean
   /** Whether the time zone of its timestamps is known. A compact dump has them in UTC. */
   readonly hasTimeZone: boolean
+  /** The default of mysqldump before 8.0, if its dump does not name the character set of the rows. */
+  readonly presumedCharacterSet: 'utf8' | undefined
   /** Whether the file's lines end with CRLF. */
   readonly hasCrlf: boolean
   /** Whether they end with CR alone, so that the first comment would never end. */
   readonly hasCr: boolean
   /** Whether a table without a database comes before any `USE`. */
   readonly needsDatabase: boolean
+  readonly conversion?: Conversion | undefined
 }
 
 /** @param head as bytes (`latin1`) @returns undefined for other files */
@@ -46,12 +46,14 @@ export function parseHeader(head: string): DumpHeader | undefined {
   const hasPreamble = BANNER.test(head) || /^\/\*!40101 SET @OLD_SQL_MODE=/m.test(head)
   const isCompact = !hasPreamble && /^\/\*!40101 SET @saved_cs_client /m.test(head)
   const [preamble = ''] = head.split(/^CREATE TABLE /im, 1)
+  const isBefore80 = !isMariadb && preamble.includes('/*!40101 SET character_set_client = utf8 */')
   return {
     isMariadb,
     version,
     isGenerated: hasPreamble || isCompact,
     isCompact,
     hasTimeZone: isCompact || /^(?:\/\*!40103 )?SET time_zone ?= ?['"]/im.test(preamble),
+    presumedCharacterSet: isBefore80 && !/\bSET NAMES /i.test(preamble) ? 'utf8' : undefined,
     hasCrlf: head[head.indexOf('\n') - 1] === '\r',
     hasCr: head.includes('\r') && !head.includes('\n'),
     needsDatabase: first?.[1] !== undefined,
@@ -64,32 +66,16 @@ export const checkDefaultDatabase = (database: string): Finding[] =>
     ? [problem(`the dump names no database, and ${database} is a system schema`, 'choose another one with --database')]
     : []
 
-export const readHeader = async (path: string, options: DumpOptions): Promise<DumpHeader | undefined> =>
-  parseHeader((await readDumpHead(path, HEAD_BYTES, options)).toString('latin1'))
-
-export const inspectDump: Importer['inspectDump'] = async ({ path, database, settings = {} }, { home, version }) => {
-  await using file = await openFile(inItsFolder(path)).catch(() => undefined)
-  const header = file && (await readHeader(path, { home }))
-  if (file === undefined || header === undefined) return undefined
-  // The earliest series accepts the most of other servers' SQL.
-  const series = header.isMariadb || header.version === undefined ? '5.7' : seriesOf(header.version)
-  return {
-    description: `${header.isMariadb ? 'MariaDB' : 'MySQL'} ${header.version ?? ''}`.trim(),
-    version: targetVersion(series, version, home).name,
-    // A host of an earlier release would default to utf8mb3 on conda-forge's builds.
-    parameters: { ...(settings.collation_server === undefined && { character_set_server: 'utf8mb4' }), ...settings },
-    bytes: (await file.stat()).size,
-    takesDumpOptions: true,
-    findings: [
-      ...(header.needsDatabase ? checkDefaultDatabase(database) : []),
-      ...naming(
-        [settings.time_zone ?? 'SYSTEM'].filter((zone) => !isTimeZone(zone)),
-        problem('the time zone is unknown', 'use an offset such as +08:00, or a name such as Europe/Berlin'),
-      ),
-      ...naming(
-        Object.keys(settings).filter((name) => !isCopied(name)),
-        problem('--source-setting has settings that imports do not copy', "set them in the cluster's parameter group"),
-      ),
-    ],
+export async function readHeader(path: string, options: DumpOptions): Promise<DumpHeader | undefined> {
+  let conversion: Conversion | undefined
+  const savedAs = (encoding: Conversion) => () => {
+    conversion = encoding
   }
+  const head = await readDumpHead(path, HEAD_BYTES, {
+    ...options,
+    onUtf16: savedAs('UTF-16'),
+    onUtf8Mark: savedAs('UTF-8'),
+  })
+  const header = parseHeader(head.toString('latin1'))
+  return header && { ...header, conversion }
 }

@@ -1,5 +1,11 @@
 /** Describes what the rows of a table in a dump depend on, and what the dump may have lost of them. Pure. */
-import { type ColumnDefinition, columnsAt, columnsOf, timeZoneUses } from '../catalog/column-definitions.ts'
+import {
+  type ColumnDefinition,
+  columnsAt,
+  columnsOf,
+  spellingsOf,
+  timeZoneUses,
+} from '../catalog/column-definitions.ts'
 import type { StatementEditor } from '../catalog/statement-editor.ts'
 
 /** The settings that functions and operators read. */
@@ -22,8 +28,13 @@ export interface DumpedTable {
   readonly columns: readonly ColumnDefinition[]
   /** The settings that its generated columns and indexes depend on. */
   readonly settings: readonly string[]
-  /** The character sets that its definition names, in lower case. */
-  readonly characterSets: readonly string[]
+}
+
+/** Whether the arguments of `DATE_FORMAT` ask for no name of a day or month. */
+function hasNumericFormat(editor: StatementEditor, open: number): boolean {
+  const [first = 0, last = 0] = editor.items(open)[1] ?? []
+  // The literal can have an introducer.
+  return last - first <= 1 && editor.isText(last) && !/%[abMW]/.test(editor.valueAt(last))
 }
 
 function* settingsOf(editor: StatementEditor, columns: readonly ColumnDefinition[]): Generator<string> {
@@ -31,28 +42,25 @@ function* settingsOf(editor: StatementEditor, columns: readonly ColumnDefinition
   if (timeZoneUses(editor).hasAny) yield 'time_zone'
   const generated = columns.filter(({ generatedAt }) => generatedAt !== undefined)
   const indexes = editor.items(columnsAt(editor)).filter(([first]) => /^(?:KEY|UNIQUE)$/.test(`${words[first]}`))
-  const withFractions = columns.filter(({ type, first }) => WITH_TIME.test(type) && words[first + 2] === '(')
+  const withFractions = columns
+    .filter(({ type, first }) => WITH_TIME.test(type) && words[first + 2] === '(')
+    .flatMap((each) => spellingsOf(editor, each))
   for (const [first, last] of [...generated.map((each) => [each.first + 1, each.last] as const), ...indexes]) {
     const used = words.slice(first, last + 1)
     for (const [i, word] of used.entries()) {
       const hasMode = word === 'WEEK' && (used[i + 1] !== '(' || editor.items(first + i + 1).length > 1)
-      if (SETTING_OF.has(word) && !hasMode) yield SETTING_OF.get(word)!
+      const isNumeric = word === 'DATE_FORMAT' && hasNumericFormat(editor, first + i + 1)
+      if (SETTING_OF.has(word) && !hasMode && !isNumeric) yield SETTING_OF.get(word)!
     }
     // TIME_TRUNCATE_FRACTIONAL decides how a time loses digits.
-    if (used.some((word) => WITH_TIME.test(word)) && withFractions.some((each) => used.includes(words[each.first]!)))
+    if (used.some((word) => WITH_TIME.test(word)) && used.some((word) => withFractions.includes(word.toUpperCase())))
       yield 'sql_mode'
   }
 }
 
 export function describeTable(editor: StatementEditor): DumpedTable {
-  const { words } = editor
   const columns = columnsOf(editor)
-  const characterSets = words.flatMap((word, at) =>
-    word === 'CHARSET' || (word === 'SET' && words[at - 1] === 'CHARACTER')
-      ? editor.valueAt(words[at + 1] === '=' ? at + 2 : at + 1).toLowerCase()
-      : [],
-  )
-  return { editor, columns, settings: [...new Set(settingsOf(editor, columns))], characterSets }
+  return { editor, columns, settings: [...new Set(settingsOf(editor, columns))] }
 }
 
 /** Yields the positions of the values in an `INSERT`, each with its column. */

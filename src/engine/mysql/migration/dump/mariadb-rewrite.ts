@@ -2,8 +2,8 @@
 import { columnsAt } from '../catalog/column-definitions.ts'
 import { note } from '../catalog/findings.ts'
 import type { StatementEditor } from '../catalog/statement-editor.ts'
-import type { Losses } from './content-check.ts'
 import { insertedValues } from './dumped-table.ts'
+import type { Losses } from './losses.ts'
 
 const REPLACED = note("MariaDB's collations and types are replaced by others, which compare and sort differently")
 
