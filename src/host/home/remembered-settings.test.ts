@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, describe, it } from 'node:test'
@@ -44,6 +44,24 @@ describe('remembered settings', () => {
     for (const { warnings } of [start(home), start(home)]) assert.match(warnings, /BOREALIS_SMTP was set/)
     assert.equal(start(home, { BOREALIS_SMTP: 'none' }).warnings, '')
   })
+
+  for (const [how, before, suffix] of [
+    ['after a start without backups', 'none', ''],
+    ['after a start with another store', 's3://other', ''],
+    ['through a symbolic link', '', '-link'],
+  ])
+    it(`protect the original's store from a copy ${how}`, () => {
+      const store = mkdtempSync(join(folder, 'store-'))
+      symlinkSync(store, `${store}-link`)
+      const original = startedWith({ BOREALIS_BACKUP_STORE: store })
+      const copy = homeAt(`${original.root}-copy`)
+      cpSync(original.root, copy.root, { recursive: true })
+      start(copy, { BOREALIS_BACKUP_STORE: before })
+      const env = { BOREALIS_BACKUP_STORE: store + suffix }
+      assert.equal(RememberedSettings.recall(copy, env).displacedOriginal, original.root)
+      start(copy, env)
+      assert.equal(RememberedSettings.recall(copy, env).displacedOriginal, undefined)
+    })
 
   it('need a confirmation in a copy', () => {
     const original = startedWith(S3)

@@ -2,7 +2,7 @@
  * The variables whose absence would silently end a protection. The home remembers them from one start to the next, until they are
  * set to `none` (docs/operate/settings.md#remembered-variables).
  */
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, realpathSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { writeDurably } from '../../system/files/secret-file.ts'
@@ -19,6 +19,8 @@ interface Protection {
 }
 
 const STORE = 'BOREALIS_BACKUP_STORE'
+/** The entry in which a copy keeps its original's store, whatever it uses itself, until it takes that store over. */
+const INHERITED_STORE = 'inherited store'
 const OFF = 'none'
 
 const PROTECTIONS: Readonly<Record<string, Protection>> = {
@@ -50,6 +52,12 @@ type Entries = Readonly<Record<string, Entry>>
 
 const fileOf = ({ region }: Home): string => join(region, 'settings.json')
 
+/** Returns the location of an entry's store in a form that can be compared. */
+function storeOf(entry: Entry | undefined): string {
+  const location = entry?.variables?.[STORE] ?? ''
+  return join(existsSync(location) ? realpathSync(location) : location, '/')
+}
+
 /** @returns undefined in a new home, and in one of an earlier version @throws UserError */
 function readEntries(home: Home): Entries | undefined {
   if (!existsSync(fileOf(home))) return undefined
@@ -72,6 +80,8 @@ export class RememberedSettings {
   readonly #home: Home
   readonly #before: Entries | undefined
   readonly #entries: Record<string, Entry>
+  /** The home whose store this start takes over. */
+  readonly #displaced: HomeIdentity | undefined
 
   /** Completes the environment, and removes the variables that are `none`. Call it before any is read. @throws UserError */
   static recall(home: Home, env: NodeJS.ProcessEnv = process.env): RememberedSettings {
@@ -94,6 +104,14 @@ export class RememberedSettings {
           if (stored === null) delete env[each]
           else env[each] = stored
     }
+    const inherited = [this.#before?.[INHERITED_STORE], this.#before?.[STORE]].flatMap((entry) =>
+      entry?.home === undefined || isDeepStrictEqual(entry.home, own) ? [] : entry,
+    )
+    const taken = env[STORE] ? inherited.find((entry) => storeOf(entry) === storeOf(this.#entries[STORE])) : undefined
+    const kept = inherited.findLast((entry) => !isDeepStrictEqual(entry, taken))
+    this.#displaced = taken?.home
+    if (kept === undefined) delete this.#entries[INHERITED_STORE]
+    else this.#entries[INHERITED_STORE] = kept
   }
 
   /** Whether an earlier version has run in the home last. */
@@ -108,11 +126,10 @@ export class RememberedSettings {
 
   /** The directory of the original, if this home is a copy on the same machine, and is given the same backup store. */
   get displacedOriginal(): string | undefined {
-    const [{ home: original, variables } = {}, now] = [this.#before?.[STORE], this.#entries[STORE]]
-    if (original === undefined || isDeepStrictEqual(original, now?.home)) return undefined
-    const isSameStore = join(variables?.[STORE] ?? '', '/') === join(now?.variables?.[STORE] ?? '', '/')
+    const original = this.#displaced
+    if (original === undefined) return undefined
     const exists = existsSync(original.path) && isDeepStrictEqual(identifyHome(original.path), original)
-    return isSameStore && exists ? join(original.path, '..') : undefined
+    return exists ? join(original.path, '..') : undefined
   }
 
   /** Call it when the values have been validated. It writes only changes, so that a region on a full disk still starts. */
