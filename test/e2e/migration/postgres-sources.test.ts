@@ -126,6 +126,16 @@ describe('a source', () => {
     ])
   })
 
+  it('gets the values of materialized views that a cast from text would change', async () => {
+    await using source = await PostgresSource.start({ major: 15 })
+    await source.query(`CREATE TYPE mood AS ENUM ('sad', 'ok');
+      CREATE FUNCTION guess(text) RETURNS mood RETURN 'sad'::mood; CREATE CAST (text AS mood) WITH FUNCTION guess;
+      CREATE MATERIALIZED VIEW odd AS SELECT 'ok'::mood, 0::regclass, '' AS empty, ' "(a,\\' AS quoted, B'101' AS bits`)
+    await using target = await targetFor(source)
+    await target.copy(source.server)
+    assert.deepEqual(await target.query('TABLE odd'), [['ok', '-', '', ' "(a,\\', '101']])
+  })
+
   it('has each row of a large table in one part', async () => {
     await using source = await PostgresSource.start()
     await source.query('CREATE TABLE big AS SELECT generate_series(1, 50000) AS i')

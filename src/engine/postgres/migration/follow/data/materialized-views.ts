@@ -52,17 +52,22 @@ UPDATE pg_class SET relhasrules = true WHERE oid IN (${oid}, 'typed_rows'::regcl
 async function copyRows(pair: SessionPair, from: MaterializedView, to: MaterializedView): Promise<void> {
   const { source, target } = pair
   const columns = to.columns.map(identifier)
+  // A record's fields are parsed by their input functions. A direct cast from text may run another function, even a user's.
+  const records = columns.map((_, i) => `pg_temp.record_${i}`)
   // An outer join can give NULL to a domain that forbids it.
-  const typed = columns.map((name, i) => `CASE WHEN ${name} IS NOT NULL THEN ${name}::${to.types[i]} END AS ${name}`)
+  const typed = columns.map(
+    (name, i) => `CASE WHEN ${name} IS NOT NULL THEN (ROW(${name})::text::${records[i]}).value END AS ${name}`,
+  )
   for (const { query } of [source, target]) await query(`BEGIN; ${KEEP_RAW_BYTES}`)
   await target.query(`CREATE TEMP TABLE text_rows (${columns.map((name) => `${name} text`).join(', ')});
+    ${records.map((record, i) => `CREATE TYPE ${record} AS (value ${to.types[i]});`).join(' ')}
     CREATE TEMP VIEW typed_rows AS SELECT ${typed.join(', ')} FROM text_rows;
     GRANT SELECT ON text_rows TO ${identifier(to.owner)}`)
   await writeRows(target, 'text_rows', await readView(pair, from))
   await source.query('ROLLBACK')
   await target.query(`${exchangeQueries(to)};
     SET LOCAL search_path = "$user", public; REFRESH MATERIALIZED VIEW ${qualified(to)}; SET LOCAL search_path = pg_catalog, pg_temp;
-    ${exchangeQueries(to)}; DROP TABLE text_rows CASCADE; COMMIT`)
+    ${exchangeQueries(to)}; DROP TABLE text_rows CASCADE; ${records.map((record) => `DROP TYPE ${record};`).join(' ')} COMMIT`)
 }
 
 /**
