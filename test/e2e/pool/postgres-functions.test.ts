@@ -340,6 +340,19 @@ describe('a routine that no check of the catalog finds', () => {
       assert.equal(await outcome(client, `SELECT current_setting('app.passing', true)`), '1')
     })
 
+  it(`does not pin if it is temporary, as in Sequelize's findOrCreate`, async () => {
+    await using client = await connect(pool.at('split'))
+    const pinsBefore = await pins()
+    const run = (body: string) =>
+      client.query(`${plpgsql('OR REPLACE FUNCTION pg_temp.testfunc(OUT n int)', body)};
+        SELECT * FROM pg_temp.testfunc(); DROP FUNCTION IF EXISTS pg_temp.testfunc()`)
+    await run(`PERFORM enter('b')`)
+    assert.equal(await outcome(client, `SELECT current_setting('app.tenant')`), 'b')
+    assert.equal(await pins(), pinsBefore, `${pool.log.at(-1)}`)
+    await run(`PERFORM set_config('app.' || 'computed', 'c', false)`)
+    assert.equal(await outcome(client, `SELECT current_setting('app.computed')`), 'c')
+  })
+
   it('is not confused with typos, aliases, types and keywords', async () => {
     await using client = await connect(pool.at())
     const pinsBefore = await pins()

@@ -5,7 +5,14 @@
  * Hot path of `npm run bench -- pool`: ordinary statements need two patterns and no tokens.
  */
 import type { Quoting } from '../wire/lexer.ts'
-import { ANY_NAME, type Body, blockOf, hasOtherLanguage, readBody } from './texts/routine-bodies.ts'
+import {
+  ANY_NAME,
+  type Body,
+  blockOf,
+  hasOtherLanguage,
+  readBody,
+  temporaryFunctionOf,
+} from './texts/routine-bodies.ts'
 import { readSet, type SqlStatement, splitStatements, statementName } from './texts/sql-statements.ts'
 
 /** A change of the prepared statements, which has happened when the server sends `tag`. */
@@ -250,11 +257,16 @@ function addStatement(statement: SqlStatement, found: FoundEffects): void {
 /** Bounds the time for lexing the DO blocks of one text, each of which is a single token of it. */
 const BLOCK_CHARS_MAX = 1 << 15
 
+/** A temporary function counts as a block, as it may be gone before the catalog is read. */
 function addBlocks(statements: readonly SqlStatement[], found: FoundEffects): void {
-  const blocks = statements.filter(({ words }) => words[0] === 'do')
+  const blocks = statements.filter((each) => each.words[0] === 'do' || temporaryFunctionOf(each) !== undefined)
   if (blocks.some(hasOtherLanguage)) found.lastingState = 'DO in a language that cannot be inspected'
   if (blocks.reduce((chars, { sql }) => chars + sql.length, 0) > BLOCK_CHARS_MAX) found.unseenState = TOO_LONG
-  else for (const block of blocks) merge(effectsOfBody(readBody(blockOf(block), 'plpgsql'), 'DO'), found)
+  else
+    for (const block of blocks) {
+      const { name = 'DO', body = blockOf(block) } = temporaryFunctionOf(block) ?? {}
+      merge(effectsOfBody(readBody(body, 'plpgsql'), name), found)
+    }
 }
 
 export function effectsOf(text: string, quoting: Quoting): Effects {

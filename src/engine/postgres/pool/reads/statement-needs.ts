@@ -1,9 +1,11 @@
 /** Reads from the text of a statement or function whether it needs the writer, or else which names it uses. Pure. */
+
 import type { Needs } from '../../../pooling/catalog-cache.ts'
 import { References, TEXT_LENGTH_MAX } from '../../../pooling/statement-cache.ts'
 import { commandOf, hasSecondStatement, nameUses, type Term, wordSet } from '../../../pooling/statement-names.ts'
 import { lex } from '../../wire/lexer.ts'
-import { ANY_NAME, readBody } from '../texts/routine-bodies.ts'
+import { ANY_NAME, readBody, temporaryFunctionOf } from '../texts/routine-bodies.ts'
+import { splitStatements } from '../texts/sql-statements.ts'
 
 /** The kinds of `catalog-lookup.sql`. */
 type Kind = 'relation' | 'function' | 'field' | 'operator' | 'casts' | 'implied'
@@ -121,16 +123,23 @@ const NOT_CALLED = wordSet(
   'conflict cube rollup operator materialized insert rows range groups if while assert perform return',
 )
 
-/** Returns the names that the queries and DO blocks of a text call, including some reserved words. */
+/**
+ * Returns the names that the queries and DO blocks of a text call, including some reserved words. A temporary function that the text
+ * creates is replaced by the calls in its body.
+ */
 export function callsIn(text: string): string[] {
-  return readBody(text, 'sql').fragments.flatMap(({ sql, words }) => {
+  const created = splitStatements(text, 'standard').statements.flatMap((each) => temporaryFunctionOf(each) ?? [])
+  const bodies = [readBody(text, 'sql'), ...created.map(({ body }) => readBody(body, 'plpgsql'))]
+  const fragments = bodies.flatMap((body) => body.fragments)
+  const known = new Set(created.map(({ name }) => name))
+  return fragments.flatMap(({ sql, words }) => {
     const mayCall = words[0] !== 'copy' && (words.some((word) => CALLING_COMMANDS.has(word)) || sql.includes(':='))
     const terms = (mayCall && !/^(?:create|alter|grant|revoke)$/.test(words[0]!) && termsOf(sql)) || []
     const operands = terms.filter((term, at) => {
       const { key = '' } = terms[at - (terms[at - 1]?.key === '.' ? 3 : 1)] ?? {}
       return terms[at + 1]?.key === '(' && !NOT_CALLED.has(term.key) && (BEFORE_CALL.has(key) || OPERATOR.test(key))
     })
-    const names = new Set(operands.map(({ name }) => name))
+    const names = new Set(operands.map(({ name }) => name)).difference(known)
     return [...nameUses(terms)].flatMap(({ name, place }) => (place === 'call' && names.has(name) ? name : []))
   })
 }

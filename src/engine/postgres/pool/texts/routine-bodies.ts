@@ -86,6 +86,15 @@ export function hasOtherLanguage({ words }: SqlStatement): boolean {
 export const blockOf = (statement: SqlStatement): string | undefined =>
   hasOtherLanguage(statement) ? undefined : stringOf(statement.tokens[statement.words[1] === 'language' ? 3 : 1])
 
+/** Reads a statement that creates a temporary function in PL/pgSQL. Sequelize creates, calls and drops one in a single text. */
+export function temporaryFunctionOf(statement: SqlStatement): { name: string; body: string } | undefined {
+  const { words, tokens } = statement
+  if (words[0] !== 'create' || !words.includes('language') || hasOtherLanguage(statement)) return undefined
+  const [, name] = /^create (?:or replace )?function pg_temp \. (\w+) \(/.exec(words.slice(0, 8).join(' ')) ?? []
+  const body = stringOf(tokens[words.lastIndexOf('as') + 1])
+  return name === undefined || body === undefined ? undefined : { name, body }
+}
+
 function commandIn(fragment: SqlStatement): SqlStatement | undefined {
   const { words, tokens } = fragment
   const start = words.findIndex((word, at) => {
