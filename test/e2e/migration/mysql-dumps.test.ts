@@ -58,6 +58,13 @@ const zoned = {
     FROM t ORDER BY at`,
 }
 
+const softDeletes = {
+  setup: `CREATE TABLE t (id INT, deleted_at TIMESTAMP NULL, live INT AS (IF(deleted_at IS NULL, 1, NULL)),
+      gone BOOL AS (deleted_at IS NOT NULL) STORED, UNIQUE (id, live));
+    INSERT INTO t (id, deleted_at) VALUES (1, NULL), (1, NOW())`,
+  probe: "SELECT CONCAT_WS(',', UNIX_TIMESTAMP(deleted_at), live, gone) FROM t ORDER BY gone",
+}
+
 const LAX = "SET sql_mode = '';"
 const CP932 = `CREATE TABLE t (v TEXT CHARSET cp932, doc JSON, e ENUM('日', '本') CHARSET cp932);
   INSERT INTO t VALUES (0x8790955C, '["ä"]', 2), (0x81E0, JSON_ARRAY('ä', 1.50), 1)`
@@ -70,6 +77,8 @@ const CASES: Readonly<Record<string, Case>> = {
   zoned_compact: { ...zoned, options: ['--compact', '--skip-extended-insert'], series: '9.7' },
   zoned_unquoted: { ...zoned, options: ['--skip-quote-names'] },
   zoned_ansi: { ...zoned, options: ['--compatible=ansi'] },
+  soft_deletes: softDeletes,
+  soft_deletes_old: { ...softDeletes, series: '5.7' },
   local_default: {
     setup: "CREATE TABLE t (at TIMESTAMP DEFAULT '2020-01-01')",
     options: ['--skip-tz-utc'],

@@ -78,6 +78,11 @@ export function labelsOf(editor: StatementEditor, { type, first }: ColumnDefinit
   return editor.items(first + 2).map(([at], index) => ({ at, index, text: editor.valueAt(at) }))
 }
 
+/** Whether a column is only tested for NULL, as in the unique keys of tables with soft deletes. 5.7 prints `isnull(name)`. */
+const isNullTestAt = ({ words }: StatementEditor, at: number): boolean =>
+  words.slice(at - 2, at + 2).join(' ') === `ISNULL ( ${words[at]} )` ||
+  (words[at - 1] === '(' && /^IS (?:NOT )?NULL /.test(words.slice(at + 1, at + 5).join(' ')))
+
 /** Finds the generated columns that depend on the session's time zone, and whether these, an index or a check do. */
 export function timeZoneUses(editor: StatementEditor): {
   columns: ColumnDefinition[]
@@ -92,7 +97,12 @@ export function timeZoneUses(editor: StatementEditor): {
     ...all.filter(({ type }) => type === 'TIMESTAMP').flatMap((each) => spellingsOf(editor, each)),
   ])
   const depends = (first: number, last: number, depthMin: number): boolean =>
-    words.slice(first, last + 1).some((word, i) => depths[first + i]! >= depthMin && dependent.has(word.toUpperCase()))
+    words
+      .slice(first, last + 1)
+      .some(
+        (word, i) =>
+          depths[first + i]! >= depthMin && dependent.has(word.toUpperCase()) && !isNullTestAt(editor, first + i),
+      )
   const columns: ColumnDefinition[] = []
   // A generated column can only use earlier ones.
   for (const column of all) {
