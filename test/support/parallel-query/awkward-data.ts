@@ -1,7 +1,7 @@
 /** Small tables with the values on which databases disagree. */
 import type { Random } from '../../../sim/random.ts'
 import { COLLATION_NAMES } from '../../../src/engine/mysql/parallel-query/collations.ts'
-import { literal } from '../../../src/engine/mysql/sql/session.ts'
+import { literal } from '../../../src/engine/mysql/sql/quoting.ts'
 
 export type Kind = 'integer' | 'decimal' | 'double' | 'date' | 'string' | 'enum' | 'binary'
 

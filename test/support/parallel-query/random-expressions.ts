@@ -1,6 +1,6 @@
 /** Random expressions over typed columns. */
 import type { Random } from '../../../sim/random.ts'
-import { literal } from '../../../src/engine/mysql/sql/session.ts'
+import { literal } from '../../../src/engine/mysql/sql/quoting.ts'
 import { type Column, DAYS, type Kind, MEMBERS, PLAIN_WORDS, TIMES, wordsIn } from './awkward-data.ts'
 
 export type Bindable = string | number | null

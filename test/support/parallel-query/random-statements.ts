@@ -1,7 +1,7 @@
 /** Random aggregating statements whose results are determined, apart from the spelling of equal strings. */
 import type { Random } from '../../../sim/random.ts'
 import type { Parameter } from '../../../src/engine/mysql/parallel-query/planning/statement.ts'
-import { literal } from '../../../src/engine/mysql/sql/session.ts'
+import { literal } from '../../../src/engine/mysql/sql/quoting.ts'
 import type { Column } from './awkward-data.ts'
 import { BINDABLE, type Bindable, RandomExpressions } from './random-expressions.ts'
 

@@ -1,7 +1,8 @@
 /** Creates the accounts and roles of the service on a writer, and restores them (`service-accounts.ts`). */
 import { EngineError } from '../../interface/engine-error.ts'
 import { endSession, listClients } from '../sql/process-list.ts'
-import { identifier, literal, MysqlError, type Query } from '../sql/session.ts'
+import { identifier, literal } from '../sql/quoting.ts'
+import { MysqlError, type Query } from '../sql/session.ts'
 import { MASTER_ROLE, TOKEN_USER } from '../sql/user-names.ts'
 import { accountText, type Membership, readAccounts } from './account-state.ts'
 import { END_SESSIONS, planRepairs, type Repair, SERVICE_USERS } from './service-accounts.ts'

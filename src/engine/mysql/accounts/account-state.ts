@@ -1,5 +1,6 @@
 /** Reads what the server has of some accounts: whether they exist, their privileges, and their roles and members. */
-import { identifier, literal, type Query } from '../sql/session.ts'
+import { identifier, literal } from '../sql/quoting.ts'
+import type { Query } from '../sql/session.ts'
 
 export interface AccountName {
   readonly user: string

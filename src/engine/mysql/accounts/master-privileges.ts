@@ -1,6 +1,6 @@
 /** The privileges of the master user's role. As in Aurora MySQL 3, it has neither SUPER nor the administrator's rights. */
 import { randomBytes } from 'node:crypto'
-import { identifier } from '../sql/session.ts'
+import { identifier } from '../sql/quoting.ts'
 import { MASTER_ROLE } from '../sql/user-names.ts'
 import type { Grants } from './account-state.ts'
 import { CONNECTION_ADMIN, SUSPENDED_CONNECTION_ADMIN } from './connection-admin.ts'

@@ -3,7 +3,8 @@
  * knows it, and uses it after it has verified a token. An account that gets another password has another hash, and so is an ordinary one.
  */
 import { createHash } from 'node:crypto'
-import { identifier, literal, type Query } from '../sql/session.ts'
+import { identifier, literal } from '../sql/quoting.ts'
+import type { Query } from '../sql/session.ts'
 import { TOKEN_USER } from '../sql/user-names.ts'
 
 const AUTHENTICATION = 'caching_sha2_password'

@@ -4,6 +4,7 @@
  */
 import { comparisonOf } from '../../advice/index-candidates.ts'
 import type { ColumnUse, StatementPlan } from '../../interface/database-advisor.ts'
+import { identifier } from '../sql/quoting.ts'
 import { DEFAULT_QUOTING, lex } from '../wire/lexer.ts'
 
 export interface PlanRow {
@@ -34,7 +35,7 @@ export function readPlan(rows: readonly PlanRow[], rewritten: string): Statement
   ).join('')
   // A lookup in another index that filters its rows may still read most of the table.
   const scans = rows.filter(({ type, Extra }) => type === 'ALL' || type === 'index' || Extra?.includes('Using where'))
-  const scanned = new Set(scans.map(({ table }) => `\`${table?.replaceAll('`', '``')}\``))
+  const scanned = new Set(scans.map(({ table }) => identifier(table ?? '')))
   const tables = new Map(
     [...text.matchAll(TABLE)]
       .filter(([, , name = '', alias = name]) => scanned.has(alias))

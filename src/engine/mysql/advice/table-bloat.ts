@@ -5,7 +5,8 @@ import {
   WASTED_BYTES_MIN,
   WASTED_SHARE_MIN,
 } from '../../interface/database-advisor.ts'
-import { identifier, literal, withSession } from '../sql/session.ts'
+import { identifier, literal } from '../sql/quoting.ts'
+import { withSession } from '../sql/session.ts'
 
 const ANSWER_MS_MAX = 30_000
 /** Asking for the free space of a table opens it. */

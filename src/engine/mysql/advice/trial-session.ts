@@ -17,7 +17,8 @@ import {
 } from '../../interface/database-advisor.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import { socketFile } from '../files/socket-file.ts'
-import { literal, MysqlError, type Query, withSession } from '../sql/session.ts'
+import { literal } from '../sql/quoting.ts'
+import { MysqlError, type Query, withSession } from '../sql/session.ts'
 import { type PlanRow, readPlan } from './plan-reading.ts'
 
 /** The note with the rewritten statement. */

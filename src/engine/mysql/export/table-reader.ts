@@ -1,6 +1,7 @@
 /** Reads all tables of a MySQL server. Sessions have fixed settings, which determine the format of values. */
 import type { CsvRows, ExportColumn, ExportTable, ExportTables, TableReader } from '../../interface/table-reader.ts'
-import { identifier, type Row, withSession } from '../sql/session.ts'
+import { identifier } from '../sql/quoting.ts'
+import { type Row, withSession } from '../sql/session.ts'
 import { CsvRowWriter } from './csv-row.ts'
 import { exportType } from './export-types.ts'
 import { streamRows } from './row-stream.ts'

@@ -1,7 +1,8 @@
 /** Checks all InnoDB tables of a disposable server with `CHECK TABLE`, which reads every page of every index. */
 import { messageOf } from '../../../system/user-error.ts'
 import { FINDINGS_MAX, type IntegrityReport, VERIFICATION_MS_MAX } from '../../interface/integrity-check.ts'
-import { identifier, type Query, withSession } from '../sql/session.ts'
+import { identifier } from '../sql/quoting.ts'
+import { type Query, withSession } from '../sql/session.ts'
 
 /** Tables of other storage engines, such as the CSV logs, are not crash-safe, and a restored server recovers as after a crash. */
 const TABLES = `

@@ -1,5 +1,5 @@
 /** Descriptions of tables, and how the columnar copy stores each type. They are plain data, fit for JSON. Pure. */
-import { identifier } from '../sql/session.ts'
+import { identifier } from '../sql/quoting.ts'
 import type { Row } from '../wire/messages.ts'
 import { type Collation, collationNamed, endsAmbiguously, weightsOf } from './collations.ts'
 

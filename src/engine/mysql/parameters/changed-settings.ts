@@ -1,4 +1,4 @@
-import { literal } from '../sql/session.ts'
+import { literal } from '../sql/quoting.ts'
 import { CHARACTER_SET, COLLATION } from './character-set.ts'
 import { READER_SETTINGS, type SettingsOptions, serverSettings } from './settings.ts'
 

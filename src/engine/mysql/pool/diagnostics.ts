@@ -1,7 +1,8 @@
 /** Shows the warnings of a statement whose connection has run something else since. No I/O. */
+
+import { hexLiteral } from '../sql/quoting.ts'
 import { encodeResult, errorIn } from '../wire/messages.ts'
 import { clientError } from './client-errors.ts'
-import { hexLiteral } from './inspection.ts'
 import { type Diagnostics, type SessionState, variableTarget } from './session-state.ts'
 import type { Action, ConditionRead } from './statement-effects.ts'
 

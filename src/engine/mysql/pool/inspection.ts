@@ -1,5 +1,6 @@
 /** Reads the stale parts of a session's state from its connection. */
 import type { Consistency } from '../../interface/pool-protocol.ts'
+import { hexLiteral } from '../sql/quoting.ts'
 import { COMMAND, collationIdOf, commandPacket, isUnsigned, readColumn } from '../wire/messages.ts'
 import { readResultEnd } from '../wire/result-end.ts'
 import { type MysqlConnection, type OwnResponse, selectBytes, type Tenancy } from './server-connection.ts'
@@ -29,8 +30,6 @@ const NOT_REPLAYED = new Map([
   ['optimizer_trace', /enabled=off/],
   ...['rand_seed1', 'rand_seed2', 'pseudo_thread_id', 'collation_database'].map((name) => [name, /^$/] as const),
 ])
-
-export const hexLiteral = (bytes: string): string => `X'${Buffer.from(bytes, 'latin1').toString('hex')}'`
 
 const characterSetOf = (collation: string): string => collation.split('_')[0]!
 

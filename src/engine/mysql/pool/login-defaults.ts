@@ -2,8 +2,9 @@
  * A session keeps the global values of its login, whereas a reset gives a connection the current ones. Each replay therefore reads the
  * connection's values, and the session assigns those that differ from then on.
  */
+
+import { hexLiteral } from '../sql/quoting.ts'
 import { clientError, ReplayFailed } from './client-errors.ts'
-import { hexLiteral } from './inspection.ts'
 import { type MysqlConnection, type OwnResponse, selectBytes } from './server-connection.ts'
 import { type LoginDefaults, type SessionState, settingTarget } from './session-state.ts'
 

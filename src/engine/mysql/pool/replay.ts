@@ -1,10 +1,11 @@
 /** Gives a connection the state of a session, and what its next command needs: prepared statements and substituted values. */
 
+import { hexLiteral, identifier } from '../sql/quoting.ts'
 import { CAPABILITY, COMMAND, commandPacket, preparePacket } from '../wire/messages.ts'
 import { statementIdOf } from '../wire/statement-commands.ts'
 import { clientError, ReplayFailed, ServerLost } from './client-errors.ts'
 import { raiseAgain } from './diagnostics.ts'
-import { hexLiteral, type Step, TRACKING_ASSIGNMENTS } from './inspection.ts'
+import { type Step, TRACKING_ASSIGNMENTS } from './inspection.ts'
 import { keepDefaults } from './login-defaults.ts'
 import { type Request, soleAction } from './request.ts'
 import type { MysqlConnection, OwnResponse, Tenancy } from './server-connection.ts'
@@ -15,7 +16,6 @@ import { applyEdits, type SessionValue, type Substitution, standInFor } from './
 const READ_UTF8 = 'SET character_set_client = utf8mb4'
 
 const useSchema = (schema: string): Buffer => commandPacket(COMMAND.initDatabase, Buffer.from(schema, 'latin1'))
-const quoted = (name: string): string => `\`${name.replaceAll('`', '``')}\``
 const failsCommand = (response: OwnResponse): void => void response.check()
 const mayFail = (): void => {}
 
@@ -45,7 +45,7 @@ function stateSteps(state: SessionState, server: MysqlConnection, tenancy: Tenan
   steps.push([`SET ${[...state.inherited.values(), ...assignments, TRACKING_ASSIGNMENTS].join(', ')}`])
   for (const name of tenancy.named.keys())
     if (!state.named.has(name) && tenancy.named.delete(name))
-      steps.push([`DEALLOCATE PREPARE ${quoted(name)}`, mayFail])
+      steps.push([`DEALLOCATE PREPARE ${identifier(name)}`, mayFail])
   return steps
 }
 
@@ -84,7 +84,7 @@ function namedSteps(state: SessionState, tenancy: Tenancy, { analysis }: Request
     if (statement === undefined || tenancy.named.get(name) === statement || use === 'prepare') return []
     // Its tables may be gone.
     if (use === 'deallocate' && !needsAll)
-      return [[`PREPARE ${quoted(name)} FROM 'DO 0'`, () => tenancy.named.set(name, {})]]
+      return [[`PREPARE ${identifier(name)} FROM 'DO 0'`, () => tenancy.named.set(name, {})]]
     const keep = ({ error }: OwnResponse): void => {
       if (error === undefined) tenancy.named.set(name, statement)
       else if (use === 'execute') throw error
@@ -92,7 +92,7 @@ function namedSteps(state: SessionState, tenancy: Tenancy, { analysis }: Request
     const variable = standInFor('statement')
     return inContext(statement.context, state.context, [
       [`SET ${variable} = ${hexLiteral(serverText(statement))}`],
-      [`PREPARE ${quoted(name)} FROM ${variable}`, keep],
+      [`PREPARE ${identifier(name)} FROM ${variable}`, keep],
     ])
   })
 }

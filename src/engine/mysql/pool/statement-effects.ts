@@ -77,11 +77,8 @@ export interface StatementText {
   readonly quoting: Quoting
 }
 
-/** Returns the value of a string, unless `literalValue` and the server would read its backslashes differently. */
-function stringOf(token: Token | undefined, quoting: Quoting): string | undefined {
-  if (token?.kind !== 'text') return undefined
-  return (quoting.hasBackslashEscapes ? /\\[%_]/ : /\\/).test(token.source) ? undefined : literalValue(token)
-}
+const stringOf = (token: Token | undefined, quoting: Quoting): string | undefined =>
+  token?.kind === 'text' ? literalValue(token, quoting) : undefined
 
 function nameOf(sql: string, { kind, source, start, end }: Token): string {
   const isQuoted = kind === 'name' || kind === 'text'

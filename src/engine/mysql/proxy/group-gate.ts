@@ -1,6 +1,7 @@
 /** The proxy's knowledge of its member, for all sessions: whether clients can write, the DDL lock, and queries to the server. */
 import { setTimeout as pause } from 'node:timers/promises'
-import { KeptSession, literal, type Row } from '../sql/session.ts'
+import { literal } from '../sql/quoting.ts'
+import { KeptSession, type Row } from '../sql/session.ts'
 import type { Access, DdlLockMethods } from './proxy-messages.ts'
 import { effectOfBody } from './statements/group-statement.ts'
 

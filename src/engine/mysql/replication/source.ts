@@ -1,7 +1,8 @@
 /** Connects a reader to its source, by the transactions that it lacks. */
 import type { EngineAddress } from '../../interface/database-engine.ts'
 import { replicationTls } from '../parameters/configuration.ts'
-import { literal, type Query } from '../sql/session.ts'
+import { literal } from '../sql/quoting.ts'
+import type { Query } from '../sql/session.ts'
 import { REPLICATION_USER } from '../sql/user-names.ts'
 
 /** The time without an answer or a heartbeat after which the reader connects again: the writer may have been replaced. */

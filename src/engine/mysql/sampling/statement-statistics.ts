@@ -1,7 +1,7 @@
 /** Statistics of statements, from `performance_schema`. */
 import type { StatisticDefinition } from '../../interface/session-sampling.ts'
 import { perCall, perSecond } from '../../sampling/statistic-definitions.ts'
-import { literal } from '../sql/session.ts'
+import { literal } from '../sql/quoting.ts'
 
 /** Columns of `events_statements_summary_by_digest`, with their units. */
 const COUNTS = Object.entries({

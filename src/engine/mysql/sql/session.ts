@@ -6,19 +6,13 @@ import type { RowFilter } from '../wire/exchange.ts'
 import { MysqlError, PacketReader, type Row } from '../wire/messages.ts'
 import { Connection } from './connection.ts'
 import type { AttributedSql } from './query-attributes.ts'
+import { literal } from './quoting.ts'
 import { ADMINISTRATOR } from './user-names.ts'
 
 export { MysqlError, type Row }
 
 /** Runs one statement. */
 export type Query = (statement: string) => Promise<readonly Row[]>
-
-/** A text in a statement. */
-export const literal = (text: string): string =>
-  `'${text.replaceAll('\\', '\\\\').replaceAll("'", "''").replaceAll('\0', '\\0')}'`
-
-/** A name in a statement. */
-export const identifier = (name: string): string => `\`${name.replaceAll('`', '``')}\``
 
 /**
  * Parameters that users set for all sessions must not change how these work: a writer whose transactions are read-only by default

@@ -1,7 +1,8 @@
 /** Publishes the effects of stored programs in a global variable. Pools wait for it after DDL, and need it for hidden definitions. */
 import { hash, randomUUID } from 'node:crypto'
 import { pauseUnlessAborted, repeatCheck } from '../../supervision/repeat.ts'
-import { isNotAccepting, KeptSession, literal, MysqlError, type Row } from '../sql/session.ts'
+import { literal } from '../sql/quoting.ts'
+import { isNotAccepting, KeptSession, MysqlError, type Row } from '../sql/session.ts'
 import { DDL_COUNTERS, readDefinition, selectDefinitions, showCounters } from '../stored-programs/definitions.ts'
 import { ProgramCatalog } from '../stored-programs/program-catalog.ts'
 import { ddlCount, encodeHeader, SUMMARY_VARIABLES } from '../stored-programs/publication.ts'

@@ -14,7 +14,8 @@ import {
 import { noteClientWrite } from '../migration/connection/migration-accounts.ts'
 import { parseGtidSet } from '../replication/gtid-set.ts'
 import { type ClientSession, endSession, listClients, UNAUTHENTICATED } from '../sql/process-list.ts'
-import { isNotAccepting, literal, type Query, withSession } from '../sql/session.ts'
+import { literal } from '../sql/quoting.ts'
+import { isNotAccepting, type Query, withSession } from '../sql/session.ts'
 import { PRIVILEGE_CHECKS_USER } from '../sql/user-names.ts'
 
 type Parameters = EngineChanges['parameters']

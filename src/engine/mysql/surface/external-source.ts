@@ -8,7 +8,8 @@
  */
 
 import { MIGRATION_LOGINS } from '../../interface/client-access.ts'
-import { identifier, literal, type Query } from '../sql/session.ts'
+import { identifier, literal } from '../sql/quoting.ts'
+import type { Query } from '../sql/session.ts'
 import { PRIVILEGE_CHECKS_USER } from '../sql/user-names.ts'
 import { REFUSE_IF_READ_ONLY, type Routine, signal } from './service-procedures.ts'
 

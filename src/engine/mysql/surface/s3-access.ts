@@ -4,7 +4,8 @@
  * proxy. `secure_file_priv` limits it to the folder of these files.
  */
 
-import { identifier, literal, type Query } from '../sql/session.ts'
+import { identifier, literal } from '../sql/quoting.ts'
+import type { Query } from '../sql/session.ts'
 import { LOAD_ROLE, SELECT_ROLE } from '../sql/user-names.ts'
 import type { Routine } from './service-procedures.ts'
 

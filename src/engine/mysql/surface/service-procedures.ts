@@ -3,7 +3,7 @@
  * is asked for.
  */
 import { AUDITED } from '../parameters/audit-parameters.ts'
-import { literal } from '../sql/session.ts'
+import { literal } from '../sql/quoting.ts'
 import { ADMINISTRATOR, REPLICATION_USER } from '../sql/user-names.ts'
 import { RETENTION_HOURS_MAX, RETENTION_NAME, setRetention } from './binary-log-retention.ts'
 

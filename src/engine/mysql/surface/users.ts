@@ -2,7 +2,8 @@
 import { replicationName } from '../../../system/crypto/certificates.ts'
 import type { EngineLogin } from '../../interface/database-engine.ts'
 import { EngineError } from '../../interface/engine-error.ts'
-import { identifier, literal, type Query } from '../sql/session.ts'
+import { identifier, literal } from '../sql/quoting.ts'
+import type { Query } from '../sql/session.ts'
 import { MASTER_ROLE, masterNameProblem, REPLICATION_USER } from '../sql/user-names.ts'
 import { forgetExternalSource } from './external-source.ts'
 

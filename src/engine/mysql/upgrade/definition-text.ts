@@ -1,5 +1,5 @@
 /** Reads the text of definitions for upgrades. Pure. */
-import { identifier } from '../sql/session.ts'
+import { identifier } from '../sql/quoting.ts'
 import { DEFAULT_QUOTING, lex, tokensOf } from '../wire/lexer.ts'
 
 /**

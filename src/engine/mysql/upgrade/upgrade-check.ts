@@ -3,7 +3,8 @@
  * successors in MySQL's manual. They only read the data dictionary.
  */
 import { EngineError } from '../../interface/engine-error.ts'
-import { identifier, type Query, withSession } from '../sql/session.ts'
+import { identifier } from '../sql/quoting.ts'
+import { type Query, withSession } from '../sql/session.ts'
 import { compareReleases, type Series } from '../versions/versions.ts'
 import { findWords, hasColumn } from './definition-text.ts'
 

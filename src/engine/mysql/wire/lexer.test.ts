@@ -48,7 +48,10 @@ describe("MySQL's lexer", () => {
   it('reads any quoted value as one token, and none of its prefixes as a complete value', () => {
     const property = fc.property(hostile, fc.nat(), (value, cut) => {
       const escaped = `'${value.replaceAll(/['\\]/g, '\\$&')}'`
-      assert.deepEqual([...lex(escaped, DEFAULT_QUOTING)].map(literalValue), [value])
+      assert.deepEqual(
+        [...lex(escaped, DEFAULT_QUOTING)].map((token) => literalValue(token)),
+        [value],
+      )
       const prefix = escaped.slice(0, 1 + (cut % (escaped.length - 1)))
       assert.deepEqual(shown(prefix), [`open text ${prefix}`])
       const doubled = `'${value.replaceAll("'", "''")}'`

@@ -115,12 +115,23 @@ export function* tokensOf(sql: string, quoting = DEFAULT_QUOTING): Generator<Tok
   if (wordStart !== undefined) yield word(wordStart, sql.length)
 }
 
-const ESCAPES: Readonly<Record<string, string>> = { 0: '\0', b: '\b', n: '\n', r: '\r', t: '\t', Z: '\x1a' }
+/** `\%` and `\_` keep their backslash, for `LIKE`. */
+const ESCAPES: Readonly<Record<string, string>> = {
+  0: '\0',
+  b: '\b',
+  n: '\n',
+  r: '\r',
+  t: '\t',
+  Z: '\x1a',
+  '%': '\\%',
+  _: '\\_',
+}
 
-/** Returns the value of a text with backslash escapes, or of a hexadecimal literal of `tokensOf`; undefined for other tokens. */
-export function literalValue({ kind, source, isUnterminated }: Token): string | undefined {
+/** Returns the value of a text, or of a hexadecimal literal of `tokensOf`; undefined for other tokens. */
+export function literalValue({ kind, source, isUnterminated }: Token, quoting = DEFAULT_QUOTING): string | undefined {
   if (kind === 'text' && !isUnterminated) {
     const quote = source[0]!
+    if (!quoting.hasBackslashEscapes) return source.slice(1, -1).replaceAll(quote + quote, quote)
     return source
       .slice(1, -1)
       .replace(/\\(.)|(["'])\2/gs, (pair, escaped: string | undefined, doubled: string | undefined) =>

@@ -1,5 +1,5 @@
 /** Finds the columns in a `CREATE TABLE` as MySQL prints it. Pure. */
-import { identifier } from '../../sql/session.ts'
+import { identifier } from '../../sql/quoting.ts'
 import type { StatementEditor } from './statement-editor.ts'
 import { hasDuplicateCharacter } from './unicode-round-trip.ts'
 

@@ -1,6 +1,6 @@
 /** Reads the statements that create the objects of a source. */
 import { EngineError } from '../../../interface/engine-error.ts'
-import { identifier } from '../../sql/session.ts'
+import { identifier } from '../../sql/quoting.ts'
 import { readValues } from '../../wire/messages.ts'
 import { explaining, type Session, unlessError } from '../connection/session.ts'
 import { withExactColumns } from './exact-columns.ts'

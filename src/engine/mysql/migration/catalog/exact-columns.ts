@@ -3,7 +3,7 @@
  * emoji, merges the codes of duplicate characters, and rounds `FLOAT` defaults to 6 digits.
  */
 import { EngineError } from '../../../interface/engine-error.ts'
-import { identifier, literal } from '../../sql/session.ts'
+import { identifier, literal } from '../../sql/quoting.ts'
 import { DEFAULT_QUOTING } from '../../wire/lexer.ts'
 import { type Session, unlessDenied } from '../connection/session.ts'
 import { type ColumnDefinition, columnsOf, isDoubtful, labelsOf } from './column-definitions.ts'

@@ -1,5 +1,6 @@
 /** Reads MySQL's grant tables: those of a server, or their copies from a dump. */
-import { identifier, type Row } from '../../sql/session.ts'
+import { identifier } from '../../sql/quoting.ts'
+import type { Row } from '../../sql/session.ts'
 import { type Session, unlessDenied, unlessError } from '../connection/session.ts'
 
 export const GRANT_TABLES = [

@@ -1,6 +1,7 @@
 /** Positions in a source's binary log, and what the server says about the events between them. */
 import { EngineError } from '../../../interface/engine-error.ts'
-import { literal, type Row } from '../../sql/session.ts'
+import { literal } from '../../sql/quoting.ts'
+import type { Row } from '../../sql/session.ts'
 import type { Session } from '../connection/session.ts'
 
 /** The offset behind a file's magic number. */

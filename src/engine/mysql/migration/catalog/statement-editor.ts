@@ -18,11 +18,13 @@ export class StatementEditor {
   readonly words: string[] = []
   /** The number of parentheses around each token. */
   readonly depths: number[] = []
+  readonly quoting: Quoting
   readonly #tokens: Token[] = []
   readonly #blanks: string[] = []
   readonly #replacements = new Map<number, string>()
 
   constructor(sql: string, quoting: Quoting, release: number) {
+    this.quoting = quoting
     let blank = ''
     let depth = 0
     for (const token of executedTokens(sql, quoting, release)) {
@@ -53,7 +55,8 @@ export class StatementEditor {
   bytesAt(at: number): Buffer {
     const token = this.#tokens[at]
     if (token === undefined) return Buffer.alloc(0)
-    const bytes = token.kind === 'name' ? token.source.slice(1, -1).replaceAll('``', '`') : literalValue(token)
+    const bytes =
+      token.kind === 'name' ? token.source.slice(1, -1).replaceAll('``', '`') : literalValue(token, this.quoting)
     return Buffer.from(bytes ?? token.source, 'latin1')
   }
 

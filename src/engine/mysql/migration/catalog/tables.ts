@@ -1,5 +1,6 @@
 /** Lists the databases, tables and columns of users, on MySQL 5.7 and later. */
-import { identifier, literal, type Row } from '../../sql/session.ts'
+import { identifier, literal } from '../../sql/quoting.ts'
+import type { Row } from '../../sql/session.ts'
 import type { Session } from '../connection/session.ts'
 
 export const SYSTEM_DATABASES = ['mysql', 'sys', 'information_schema', 'performance_schema']

@@ -1,6 +1,7 @@
 /** Compares the accounts and grants of two servers. Every column of `mysql.user` and every grant counts, unless it is exempted here. */
 import { CONNECTION_ADMIN, SUSPENDED_CONNECTION_ADMIN } from '../../accounts/connection-admin.ts'
-import { identifier, type Row } from '../../sql/session.ts'
+import { identifier } from '../../sql/quoting.ts'
+import type { Row } from '../../sql/session.ts'
 import { MASTER_ROLE, TOKEN_USER } from '../../sql/user-names.ts'
 import { FindingList } from '../catalog/findings.ts'
 import { type GrantTables, hasWildcardGrants, readGrantTables } from '../catalog/grant-tables.ts'

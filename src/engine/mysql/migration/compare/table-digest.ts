@@ -1,7 +1,7 @@
 /** Compares a table's rows by digests, which depend neither on their order nor on the server's version. */
 
 import { hash } from 'node:crypto'
-import { identifier } from '../../sql/session.ts'
+import { identifier } from '../../sql/quoting.ts'
 import { readValues } from '../../wire/messages.ts'
 import {
   type Column,

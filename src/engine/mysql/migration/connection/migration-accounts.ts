@@ -1,7 +1,8 @@
 /** The temporary accounts of a migration. Their attributes hold its state, so one durable statement changes or removes it. */
 import { MIGRATION_LOGINS } from '../../../interface/client-access.ts'
 import { type AccountName, accountText } from '../../accounts/account-state.ts'
-import { literal, type Query } from '../../sql/session.ts'
+import { literal } from '../../sql/quoting.ts'
+import type { Query } from '../../sql/session.ts'
 import { MASTER_ROLE } from '../../sql/user-names.ts'
 import type { Session } from './session.ts'
 

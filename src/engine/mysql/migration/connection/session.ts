@@ -5,7 +5,7 @@ import { messageOf } from '../../../../system/user-error.ts'
 import { EngineError } from '../../../interface/engine-error.ts'
 import { RowChunks } from '../../../tables/row-chunks.ts'
 import { Connection } from '../../sql/connection.ts'
-import { identifier, literal } from '../../sql/session.ts'
+import { identifier, literal } from '../../sql/quoting.ts'
 import { QueryReply, type RowFilter } from '../../wire/exchange.ts'
 import { longQueryPackets, MysqlError, PAYLOAD_BYTES_MAX, PacketReader, type Row } from '../../wire/messages.ts'
 

@@ -1,6 +1,6 @@
 /** Creates the objects of a source in the target, each with the settings of the session that created it. */
 
-import { identifier, literal } from '../../sql/session.ts'
+import { identifier, literal } from '../../sql/quoting.ts'
 import { DEFAULT_QUOTING } from '../../wire/lexer.ts'
 import { columnsAt } from '../catalog/column-definitions.ts'
 import { type Definition, describeObject, type ObjectKind } from '../catalog/definitions.ts'

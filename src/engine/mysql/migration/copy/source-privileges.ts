@@ -1,5 +1,5 @@
 import { parseGrants } from '../../accounts/account-state.ts'
-import { identifier } from '../../sql/session.ts'
+import { identifier } from '../../sql/quoting.ts'
 import { SYSTEM_DATABASES } from '../catalog/tables.ts'
 import type { Session } from '../connection/session.ts'
 import { matchesPattern } from '../load/grant-statements.ts'

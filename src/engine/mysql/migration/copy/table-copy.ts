@@ -4,7 +4,7 @@
  */
 
 import { EngineError } from '../../../interface/engine-error.ts'
-import { identifier } from '../../sql/session.ts'
+import { identifier } from '../../sql/quoting.ts'
 import { integerBytes, NULL_VALUE, PAYLOAD_BYTES_MAX, stringEnd } from '../../wire/messages.ts'
 import { timeZoneUses } from '../catalog/column-definitions.ts'
 import type { StatementEditor } from '../catalog/statement-editor.ts'

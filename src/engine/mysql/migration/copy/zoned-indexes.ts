@@ -3,7 +3,7 @@
  * wrote the row, and a copy computes all in the server's zone. Entries cannot be read, so the most frequent values are looked up.
  */
 import { EngineError } from '../../../interface/engine-error.ts'
-import { identifier, literal } from '../../sql/session.ts'
+import { identifier, literal } from '../../sql/quoting.ts'
 import { columnsAt, timeZoneUses } from '../catalog/column-definitions.ts'
 import type { StatementEditor } from '../catalog/statement-editor.ts'
 import { quotedName, shownName, type Table } from '../catalog/tables.ts'

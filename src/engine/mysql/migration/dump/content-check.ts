@@ -159,7 +159,7 @@ export class ContentCheck {
       if (column?.type !== 'JSON' || !isLiteral) continue
       const document = editor.bytesAt(last).toString('latin1')
       if (TYPED_JSON.test(document)) this.#options.findings.add(JSON_TYPES, name)
-      const exact = exactJson(document)
+      const exact = exactJson(document, '', editor.quoting)
       if (this.#characterSet === 'binary' || first < last)
         editor.replace(first, last, this.#inUtf8(exact ?? `${editor.words[last]}`))
       else if (exact !== undefined) editor.replace(first, last, exact)

@@ -1,6 +1,6 @@
 /** Runs a dump with the settings of its source that the user has stated, as generated columns and indexes depend on them. */
 import type { Dump } from '../../../interface/migration.ts'
-import { literal } from '../../sql/session.ts'
+import { literal } from '../../sql/quoting.ts'
 import type { ObjectName } from '../catalog/tables.ts'
 import { explaining, type Session } from '../connection/session.ts'
 import { LOADING_MODE } from '../load/loader.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import fc from '../../../../../test/support/harness/properties.ts'
-import { literal } from '../../sql/session.ts'
+import { literal } from '../../sql/quoting.ts'
 import { parseHeader } from './dump-header.ts'
 import { StatementSplitter } from './statement-splitter.ts'
 

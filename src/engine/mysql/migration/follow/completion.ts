@@ -1,7 +1,8 @@
 /** Copies what replication leaves out, or applies with another meaning. */
 import { accountText } from '../../accounts/account-state.ts'
 import { tokenAuthentication } from '../../accounts/token-users.ts'
-import { identifier, literal, type Row } from '../../sql/session.ts'
+import { identifier, literal } from '../../sql/quoting.ts'
+import type { Row } from '../../sql/session.ts'
 import { TOKEN_USER } from '../../sql/user-names.ts'
 import { applyRetention } from '../../surface/binary-log-retention.ts'
 import { identifySystemZone } from '../catalog/system-zone.ts'

@@ -5,7 +5,8 @@
  */
 import { type AccountName, accountText } from '../../accounts/account-state.ts'
 import { CONNECTION_ADMIN, SUSPENDED_CONNECTION_ADMIN } from '../../accounts/connection-admin.ts'
-import { identifier, literal, MysqlError } from '../../sql/session.ts'
+import { identifier, literal } from '../../sql/quoting.ts'
+import { MysqlError } from '../../sql/session.ts'
 import { DEFAULT_QUOTING } from '../../wire/lexer.ts'
 import type { FilePosition } from '../catalog/log-position.ts'
 import { StatementEditor } from '../catalog/statement-editor.ts'

@@ -3,7 +3,8 @@
  * stand-ins, which the real accounts replace at the end if they are known.
  */
 import { type AccountName, accountText, parseGrants } from '../../accounts/account-state.ts'
-import { identifier, literal, MysqlError } from '../../sql/session.ts'
+import { identifier, literal } from '../../sql/quoting.ts'
+import { MysqlError } from '../../sql/session.ts'
 import { FindingList, note } from '../catalog/findings.ts'
 import { GRANT_TABLES, type GrantTables } from '../catalog/grant-tables.ts'
 import { listDatabases, ofUsers } from '../catalog/tables.ts'

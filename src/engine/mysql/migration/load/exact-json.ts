@@ -4,7 +4,8 @@
  * by an expression. Texts are bytes (`latin1`). Pure.
  */
 import { EngineError } from '../../../interface/engine-error.ts'
-import { literal } from '../../sql/session.ts'
+import { literal, literalFor } from '../../sql/quoting.ts'
+import { DEFAULT_QUOTING, type Quoting } from '../../wire/lexer.ts'
 
 /** A number with an exponent, more than 15 digits, or the trailing zero of a decimal. A match inside a string is harmless. */
 const FRAGILE_NUMBER = /(?:^|[ [])-?(?:[\d.]{1,24}e|(?=\d{1,65}\.)[\d.]{17}|\d{19}|\d{1,15}\.\d{1,15}0\b)/
@@ -123,17 +124,17 @@ function opaqueValue(text: string): string {
   )
 }
 
-function expressionOf(text: string, type = guessType(text)): string {
+function expressionOf(text: string, quoting: Quoting, type = guessType(text)): string {
   switch (type) {
     case 'STRING':
-      return literal(JSON.parse(text))
+      return literalFor(quoting, JSON.parse(text))
     case 'DATE':
       return `CAST(${literal(text.slice(1, -1))} AS DATE)`
     case 'TIME':
     case 'DATETIME':
       return `CAST(${literal(text.slice(1, -1))} AS ${type}(6))`
     case 'TIMESTAMP':
-      return asColumn('TIMESTAMP(6)', expressionOf(text, 'DATETIME'))
+      return asColumn('TIMESTAMP(6)', expressionOf(text, quoting, 'DATETIME'))
     case 'OPAQUE':
       return opaqueValue(text)
     case 'UNSIGNED INTEGER':
@@ -152,7 +153,7 @@ function expressionOf(text: string, type = guessType(text)): string {
  * @param description the value of `typesExpression`; empty if the types are unknown
  * @returns an expression for the document; undefined if parsing the text is exact
  */
-export function exactJson(text: string, description = ''): string | undefined {
+export function exactJson(text: string, description = '', quoting = DEFAULT_QUOTING): string | undefined {
   const isFragile =
     FRAGILE_NUMBER.test(text) ||
     FRAGILE_TYPE.test(description) ||
@@ -165,7 +166,7 @@ export function exactJson(text: string, description = ''): string | undefined {
     description,
   )
   const typeAt = new Map(values.map((at, i) => [at, types[i]]))
-  const sql = tokens.map((token, at) => expressionOf(token, typeAt.get(at))).join('')
+  const sql = tokens.map((token, at) => expressionOf(token, quoting, typeAt.get(at))).join('')
   // A cast would parse a string.
   return /^[[{]/.test(text) ? sql : `JSON_EXTRACT(JSON_ARRAY(${sql}), '$[0]')`
 }

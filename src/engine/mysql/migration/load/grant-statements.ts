@@ -1,6 +1,7 @@
 /** Turns the rows of grant tables into statements for a cluster. Pure. */
 import { CONNECTION_ADMIN, SUSPENDED_CONNECTION_ADMIN } from '../../accounts/connection-admin.ts'
-import { identifier, type Row } from '../../sql/session.ts'
+import { identifier } from '../../sql/quoting.ts'
+import type { Row } from '../../sql/session.ts'
 import { type FindingList, note } from '../catalog/findings.ts'
 import type { GrantTables } from '../catalog/grant-tables.ts'
 import { accountOf, attributesOf, shownAccount } from './account-statements.ts'

@@ -2,7 +2,7 @@
 import type { LocalServer } from '../../../interface/migration.ts'
 import { generatePassword } from '../../../logins/generated-password.ts'
 import { accountText } from '../../accounts/account-state.ts'
-import { literal } from '../../sql/session.ts'
+import { literal } from '../../sql/quoting.ts'
 import { PAYLOAD_BYTES_MAX } from '../../wire/messages.ts'
 import { connectLocal } from '../connection/connect.ts'
 import { dropAccount, grantMasterPrivileges, LOADER_ACCOUNT } from '../connection/migration-accounts.ts'

@@ -5,7 +5,7 @@
  */
 
 import { EngineError } from '../../../interface/engine-error.ts'
-import { identifier } from '../../sql/session.ts'
+import { identifier } from '../../sql/quoting.ts'
 import { type ColumnDefinition, columnsAt, columnsOf } from '../catalog/column-definitions.ts'
 import type { StatementEditor } from '../catalog/statement-editor.ts'
 import { offsetText } from '../catalog/system-zone.ts'

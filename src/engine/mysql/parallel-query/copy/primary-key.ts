@@ -8,7 +8,8 @@ import {
   decodeTimestamp,
 } from '../../binary-log/row-values.ts'
 import { type AttributedSql, asAttributes } from '../../sql/query-attributes.ts'
-import { identifier, type Row } from '../../sql/session.ts'
+import { identifier } from '../../sql/quoting.ts'
+import type { Row } from '../../sql/session.ts'
 import { describeColumn, type StoredColumn, storedColumns } from '../tables.ts'
 
 /** The values of a key, joined by commas: numbers and times as text, and strings in hexadecimal. None needs escaping. */

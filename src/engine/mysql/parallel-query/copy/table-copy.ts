@@ -1,7 +1,7 @@
 /** The copy of one table: its load, range by range, and the replacement of changed rows. */
 import { type Gtid, type GtidSet, includesAll, includesGtid } from '../../replication/gtid-set.ts'
 import type { AttributedSql } from '../../sql/query-attributes.ts'
-import { identifier } from '../../sql/session.ts'
+import { identifier } from '../../sql/quoting.ts'
 import { readValues } from '../../wire/messages.ts'
 import type { FollowedTable } from './change-reader.ts'
 import { type ColumnStore, ROW_GROUP_ROWS } from './column-store.ts'

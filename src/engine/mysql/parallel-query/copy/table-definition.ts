@@ -1,6 +1,7 @@
 /** Reads a table's definition, and refuses tables whose changes cannot be followed. None of the queries locks the table. */
 import { hash } from 'node:crypto'
-import { literal, type Query } from '../../sql/session.ts'
+import { literal } from '../../sql/quoting.ts'
+import type { Query } from '../../sql/session.ts'
 import {
   COLUMN_FIELDS,
   describeColumn,

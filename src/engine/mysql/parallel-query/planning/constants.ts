@@ -1,5 +1,5 @@
 /** Constant expressions and parameters. MySQL evaluates the expressions in the client's session, with its clock and time zone. */
-import { literal } from '../../sql/session.ts'
+import { literal } from '../../sql/quoting.ts'
 import { isUnsigned, readColumn } from '../../wire/messages.ts'
 import type { Collation } from '../collations.ts'
 import { temporalConstant } from '../equivalents/dates.ts'

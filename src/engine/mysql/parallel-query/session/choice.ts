@@ -1,6 +1,6 @@
 /** Decides whether one execution of a statement uses parallel query. */
 import { isUtf8 } from 'node:buffer'
-import { identifier, literal } from '../../sql/session.ts'
+import { identifier, literal } from '../../sql/quoting.ts'
 import {
   type Parameter,
   type ParsedStatement,

@@ -1,5 +1,5 @@
 /** The variables of a client's session that decide whether it can use parallel query, and those that the final step needs. */
-import { literal } from '../../sql/session.ts'
+import { literal } from '../../sql/quoting.ts'
 import { STATUS } from '../../wire/messages.ts'
 import { refuse } from '../refusal.ts'
 import type { ClientCommands } from './client-commands.ts'

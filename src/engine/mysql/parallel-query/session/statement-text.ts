@@ -1,5 +1,5 @@
 /** Recognises and edits the text of clients' statements. Pure. `mayAggregate`, `hintIn` and `shapeOf` are on the hot path. */
-import { literal } from '../../sql/session.ts'
+import { literal } from '../../sql/quoting.ts'
 import { DEFAULT_QUOTING, isBlank, lex, type Token, tokensOf } from '../../wire/lexer.ts'
 import type { Parameter } from '../planning/statement.ts'
 

@@ -6,6 +6,8 @@
  *     SELECT ... INTO OUTFILE S3 'uri' [CHARACTER SET name] [FORMAT {CSV | TEXT} [HEADER]] [FIELDS ...] [LINES ...]
  *       [MANIFEST {ON | OFF}] [OVERWRITE {ON | OFF}] [ENCRYPTION {ON | OFF | SSE_S3 | SSE_KMS ['key']}] ...
  */
+
+import { literal } from '../../sql/quoting.ts'
 import { type Token, tokensOf } from '../../wire/lexer.ts'
 import { TokenReader } from '../../wire/token-reader.ts'
 
@@ -50,8 +52,6 @@ export interface InvalidStatement {
 }
 
 export type S3Statement = LoadStatement | SaveStatement | InvalidStatement
-
-const quoted = (path: string): string => `'${path.replaceAll('\\', '\\\\').replaceAll("'", "''")}'`
 
 const invalid = (problem: string): InvalidStatement => ({ kind: 'invalid', problem })
 
@@ -101,7 +101,7 @@ function parseLoad(statement: string, tokens: readonly Token[]): S3Statement | u
     source: source.toLowerCase() as LoadSource,
     uri,
     lineEnd: format === 'XML' ? DEFAULT_LINE_END : lineEndOf(tokens, reader.at),
-    serverStatement: (path) => `LOAD ${format} ${priority ?? ''} INFILE ${quoted(path)} ${rest}`,
+    serverStatement: (path) => `LOAD ${format} ${priority ?? ''} INFILE ${literal(path)} ${rest}`,
   }
 }
 
@@ -197,7 +197,7 @@ const csvName = (name: string): string => `"${name.replaceAll('"', '""')}"`
  */
 function csvStatement(query: string, columns: readonly Column[], path: string, characterSet: string): string {
   const names = columns.map((_, i) => `c${i}`).join(', ')
-  const target = `INTO OUTFILE ${quoted(path)} ${characterSet} FIELDS TERMINATED BY ',' ESCAPED BY '' LINES TERMINATED BY '\\n'`
+  const target = `INTO OUTFILE ${literal(path)} ${characterSet} FIELDS TERMINATED BY ',' ESCAPED BY '' LINES TERMINATED BY '\\n'`
   const fields = columns.map(csvField).join(', ')
   return `SELECT ${characterSet === '' ? `CONCAT_WS(',', ${fields})` : fields} ${target} FROM (${query}\n) AS q (${names})`
 }
@@ -232,7 +232,7 @@ function parseSave(statement: string, tokens: readonly Token[]): S3Statement | u
     serverStatement: (path, columns) =>
       format === 'csv'
         ? csvStatement(query, columns, path, kept.join(' '))
-        : `${begin}INTO OUTFILE ${quoted(path)} ${kept.join(' ')} ${rest}`,
+        : `${begin}INTO OUTFILE ${literal(path)} ${kept.join(' ')} ${rest}`,
   }
 }
 

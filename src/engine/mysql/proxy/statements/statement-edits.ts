@@ -1,4 +1,6 @@
 /** Changes parts of a statement, so that the columns of its result keep their names. Pure. */
+
+import { identifier } from '../../sql/quoting.ts'
 import type { Token } from '../../wire/lexer.ts'
 
 /** Replaces the text from `start` to `end`. */
@@ -49,7 +51,7 @@ function aliases(text: string, tokens: readonly Token[], edits: readonly Edit[])
       const name = text.slice(first.start, last.end)
       const isChanged = edits.some(({ start }) => start >= first.start && start < last.end)
       if (!isChanged || name.length > ALIAS_CHARS_MAX) return []
-      return [{ start: last.end, end: last.end, text: ` AS \`${name.replaceAll('`', '``')}\`` }]
+      return [{ start: last.end, end: last.end, text: ` AS ${identifier(name)}` }]
     })
 }
 
