@@ -37,6 +37,9 @@ const CHECK_RULES_MS = 3_600_000
 const SHARE = 'set BOREALIS_BACKUP_STORE on all managers to a store that all hosts reach'
 const IN_FIRST_HOME = `snapshots are in the home of ${FIRST_MACHINE}, and can only be used while it is the active manager: ${SHARE}`
 
+const mayBeCopy = (location: string): string =>
+  `this home may be a copy of the one that writes its backups to ${location}: to change them from here, start it once with that BOREALIS_BACKUP_STORE`
+
 export function createBackupTables(database: DatabaseSync): void {
   database.exec(`
     CREATE TABLE IF NOT EXISTS backup_key (only INTEGER PRIMARY KEY CHECK (only = 1), key TEXT NOT NULL) STRICT;
@@ -307,6 +310,11 @@ export class BackupStores {
     return this.#hasClaimed(location) && this.#claimantOf(location) !== this.#identity
   }
 
+  /** Returns why this home may not change a store. Opening the current store can still make it the owner. */
+  whyReadOnly(location: string): string | undefined {
+    return this.#isInherited(location) ? mayBeCopy(location) : undefined
+  }
+
   /** A home that continues with the store of an earlier release also keeps the former ones. */
   #recordClaimant(location: string): void {
     const { database, manager } = this.#options
@@ -323,11 +331,7 @@ export class BackupStores {
     const movedTo = this.#movedTo(location)
     if (movedTo !== undefined)
       throw new StoreError('Unavailable', `the backup store ${location} has moved to ${movedTo}`)
-    if (this.#isInherited(location))
-      throw new StoreError(
-        'Foreign',
-        `this home may be a copy of the one that writes its backups to ${location}: to change them from here, start it once with that BOREALIS_BACKUP_STORE`,
-      )
+    if (this.#isInherited(location)) throw new StoreError('Foreign', mayBeCopy(location))
     const store = await this.open(location)
     const repository = new Repository(store, region, recoveryKey(database))
     const tokens = database.prepare('SELECT token FROM backup_claim WHERE store = ?').all(location)

@@ -435,12 +435,15 @@ describe('a backup store at another location', () => {
       await home.useStore('own')
       await home.stored('second', 2)
       await home.restart()
-      home.snapshots.delete('first')
+      await home.stored('third', 3)
+      assert.throws(() => home.snapshots.delete('first'), { code: 'SnapshotState', message: /may be a copy/ })
+      assert.deepEqual((await home.snapshots.check('first')).problems, [])
+      home.snapshots.expire(snapshotRecords(home.store.database).find(({ name }) => name === 'first')!)
       await until('it is refused', () => home.errors.length > 0)
       assert.match(`${home.errors}`, /deleting snapshot first: .* may be a copy/)
       assert.deepEqual(objectsIn(original), before)
       await home.useStore('original')
-      await until('the deletion is complete', () => snapshotRecords(home.store.database).length === 1)
+      await until('the deletion is complete', () => snapshotRecords(home.store.database).length === 2)
     })
 
   it('can still be cleaned up by the upgraded home that has left it', async () => {

@@ -93,6 +93,7 @@ export class RegionSnapshots extends SnapshotControl {
       transaction: (body) => store.transaction(body),
       findCluster: (name) => findSource(options, name),
       store: () => stores.current,
+      whyReadOnly: (location) => stores.whyReadOnly(location),
       pin: async (volume, name) => {
         const existing = (await volumes.get(volume)).pins.find(({ id }) => id === name)
         if (existing !== undefined) return existing.lsn

@@ -33,6 +33,8 @@ export interface SnapshotDependencies {
   findCluster(name: string): SnapshotSource
   /** The place for new snapshots. */
   store(): string
+  /** Returns why this home may not change a store; undefined if it may. */
+  whyReadOnly(store: string): string | undefined
   /** Keeps the current data of a volume. @returns its LSN; the same one for the same name */
   pin(volume: VolumeId, name: string): Promise<number>
   unpin(volume: VolumeId, name: string): Promise<void>
@@ -285,6 +287,9 @@ export class SnapshotControl implements Snapshots {
     // A damaged one may prevent the deletion of unused data.
     if (record.type === 'automated' && record.isDamaged !== true)
       refuse('SnapshotState', `Only manual snapshots may be deleted, and ${name} is an automated one.`)
+    // A failed snapshot can be deleted without its store.
+    const reason = record.state.is === 'failed' ? undefined : this.#dependencies.whyReadOnly(record.store)
+    if (reason !== undefined) refuse('SnapshotState', `DB cluster snapshot ${name} cannot be deleted, as ${reason}.`)
     return this.#delete(record)
   }
 
