@@ -151,6 +151,39 @@ describe('a statement that is prepared again after DDL', () => {
     })
 })
 
+describe('a statement that is prepared again after SET', () => {
+  const query = `SELECT concat_ws(' ', extract(epoch FROM '01/02/2020'::timestamptz), '{NULL}'::text[],
+    current_setting('TimeZone'), current_setting('DateStyle'), current_setting('array_nulls'))`
+  const tokyo = `timezone = 'Asia/Tokyo'`
+  const run = [wire.bind('p'), wire.execute(), wire.sync]
+  const changes = {
+    'the time zone': [`SET ${tokyo}`],
+    'other settings': ['SET DateStyle = DMY; SET array_nulls = off'],
+    'a local setting': ['BEGIN', `SET LOCAL ${tokyo}`, run, 'COMMIT'],
+    'a pipelined setting': [[wire.run(`SET ${tokyo}`), ...run]],
+    'the search path': [`SET ${tokyo}; SET search_path = ''`, run, 'RESET timezone'],
+    'a local search path': ['BEGIN', `SET LOCAL ${tokyo}; SET LOCAL search_path = ''`, run, 'COMMIT'],
+  }
+  for (const [what, steps] of Object.entries(changes))
+    it(`reads its literals as a direct connection does: ${what}`, async () => {
+      for (const prepare of [`PREPARE p AS ${query}`, [wire.parse(query, 'p'), wire.sync]]) {
+        let direct: string[] | undefined
+        for (const at of [servers.direct, pool.at(), pool.at('split')]) {
+          using client = await connectWire(at)
+          await using other = await connect(at)
+          const lines: string[] = []
+          for (const step of [`SET timezone = 'UTC'`, prepare, run, ...steps, 'EXECUTE p', run]) {
+            client.send(...(typeof step === 'string' ? [wire.query(step)] : step))
+            lines.push(...(await client.readUntil('ready')))
+            if (lines.at(-1) === 'ready I') await other.query('DEALLOCATE ALL')
+          }
+          direct ??= lines
+          assert.deepEqual(lines, direct)
+        }
+      }
+    })
+})
+
 describe('settings', () => {
   it('of the StartupMessage and of the initialization query are what RESET returns to', async () => {
     await pool.configure({ initQuery: `SET lock_timeout = '7s'; SET app.tier = 'göld'` })
@@ -373,6 +406,17 @@ describe('forwarding', () => {
       }
     })
   }
+
+  it('accepts SET TRANSACTION only before the first query', async () => {
+    for (const at of [servers.direct, pool.at('split'), pool.at('forward')])
+      for (const mode of ['READ WRITE', 'ISOLATION LEVEL REPEATABLE READ', 'DEFERRABLE']) {
+        await using client = await connect(at)
+        for (const sql of ['BEGIN READ ONLY', 'SHOW work_mem', `SET TRANSACTION ${mode}`, 'END'])
+          await client.query(sql)
+        for (const sql of ['BEGIN READ ONLY', 'TABLE t']) await client.query(sql)
+        assert.equal(await outcome(client, `SET TRANSACTION ${mode}`), '25001', mode)
+      }
+  })
 
   it('reads from the writer what the reader lacks', async (t) => {
     await servers.administer('SELECT pg_wal_replay_pause()', servers.reader)

@@ -241,7 +241,7 @@ export class Batch {
           server,
           request,
           name,
-          { source: 'protocol', sql, effects, types, columns: undefined },
+          { source: 'protocol', sql, effects, types, columns: undefined, parsedWith: state.parserSettings },
           this.#parserContext,
         )
         return 'done'
@@ -288,7 +288,9 @@ export class Batch {
     if (unseenState !== undefined) statements.closeForeign(this.server)
     for (const change of changes) if ('name' in change) statements.alignName(this.server, change.name)
     const names = traits.has('lists-prepared') ? statements.allNames(this.server) : executes
-    return names.map((name) => statements.align(this.server, name, this.#parserContext)).every(Boolean)
+    return names
+      .map((name) => statements.align(this.server, name, this.#context.state, this.#parserContext))
+      .every(Boolean)
   }
 
   /** Also aligns the statements that the functions of a text execute. */
@@ -301,7 +303,9 @@ export class Batch {
   #alignStatement(name: string): boolean {
     const { statements } = this.#context
     const { sql = '', effects = NO_EFFECTS } = statements.get(name) ?? {}
-    return this.#alignText(sql, effects) && statements.align(this.server, name, this.#parserContext)
+    return (
+      this.#alignText(sql, effects) && statements.align(this.server, name, this.#context.state, this.#parserContext)
+    )
   }
 
   #note(sql: string, effects: Effects, bind?: Buffer): void {
@@ -330,7 +334,7 @@ export class Batch {
       if (change === undefined || typeOf(response) !== 'C' || new FieldReader(response).rawText() !== change.tag) return
       next++
       this.giveUpRetry()
-      this.#context.statements.apply(this.server, change)
+      this.#context.statements.apply(this.server, change, this.#context.state.parserSettings)
       if (change.tag === 'DISCARD ALL') this.#context.onDiscardAll()
     }
     return { shows: 'all', onResponse }

@@ -34,7 +34,7 @@ export function forgetDefinitions(): void {
 /** `movable`: `replay` rebuilds it on the writer. `bound`: it has one snapshot, or is on the writer. */
 type Transaction =
   | { readonly is: 'none' | 'bound' }
-  | { readonly is: 'movable'; readonly replay: string; readonly isRepeatable: boolean }
+  | { readonly is: 'movable'; readonly replay: string; readonly isRepeatable: boolean; readonly hasQueried?: true }
 
 /** A transaction with more savepoints and settings than fit in this moves to the writer. */
 const REPLAY_CHARS_MAX = 1 << 16
@@ -244,7 +244,8 @@ export class Forwarding {
     const writer = await this.#lease.acquire('writer')
     if (transaction.is !== 'movable') return
     this.#transaction = { is: 'bound' }
-    await writer.query(transaction.replay)
+    // The server refuses most forms of SET TRANSACTION after a query.
+    await writer.query(transaction.hasQueried ? `${transaction.replay}; SELECT` : transaction.replay)
     if (status === 'E') await writer.query(FAILING_QUERY).catch(() => {})
   }
 
@@ -265,5 +266,9 @@ export class Forwarding {
     else
       for (const step of this.reads.filter(({ runs }) => runs !== 'no').slice(0, completed))
         this.#transaction = this.#after(this.#transaction, step) ?? { is: 'bound' }
+    if (this.#transaction.is !== 'movable') return
+    // A query counts even if it has failed, or was only parsed.
+    const last = this.reads?.findLast(({ kind }) => kind === 'query' || kind === 'begin')
+    if (last?.kind === 'query') this.#transaction = { ...this.#transaction, hasQueried: true }
   }
 }

@@ -6,15 +6,19 @@
  */
 import { bodyOf, FieldReader, typeOf } from '../wire/fields.ts'
 import { closeStatement, int32, message } from '../wire/messages.ts'
+import type { ParserSettings } from './parser-settings.ts'
 import type { PooledServer, RequestHandlers } from './pooled-server.ts'
 import {
   canBeShared,
   FOREIGN,
+  hasLiterals,
   isUndescribed,
   type PreparedStatement,
   type ServerStatement,
   standsFor,
 } from './server-statements.ts'
+import type { SessionState } from './session-state.ts'
+import { OWN, swapSettingsQuery } from './state-queries.ts'
 import type { StatementChange } from './statement-effects.ts'
 import { preparedQuery } from './texts/sql-statements.ts'
 
@@ -23,6 +27,7 @@ const STATEMENT_BYTES = 1024
 const NO_TYPES = '\0\0'
 /** The portal in which a PREPARE is replayed: the client may be using the unnamed one. */
 const PORTAL = 'rdsproxy'
+const SETTINGS_PORTAL = 'rdsproxy settings'
 /** The results of these depend on a cursor or on another statement. */
 const VARYING_RESULT = /^\s*(?:fetch|execute)\b/i
 const HIDDEN: RequestHandlers = { shows: 'errors' }
@@ -49,6 +54,22 @@ function readColumns(description: Buffer): string {
 function put<Value>(map: Map<string, Value>, name: string, value: Value | undefined): void {
   if (value === undefined) map.delete(name)
   else map.set(name, value)
+}
+
+/** Returns the settings with which a statement has read its literals, if the session may have changed them since. */
+function formerSettings(statement: PreparedStatement, state: SessionState): ParserSettings | undefined {
+  const { parsedWith } = statement
+  const current = state.parserSettings
+  if (parsedWith === undefined || parsedWith === current || state.parserDoubt === 'transaction') return undefined
+  // With another search path, the server reads the literals again.
+  if (
+    parsedWith.searchPath === state.settings.get('search_path') &&
+    parsedWith.key !== current?.key &&
+    hasLiterals(statement)
+  )
+    return parsedWith
+  statement.parsedWith = current
+  return undefined
 }
 
 export class PreparedStatements {
@@ -103,9 +124,22 @@ export class PreparedStatements {
     else if (!server.statements.has(name)) this.#sendOwn(server, raw('P', `${name}\0\0${NO_TYPES}`), name, FOREIGN)
   }
 
+  /** Changes settings for the next requests. If one fails, the rollback restores them. @returns a function that restores them */
+  #swapSettings(server: PooledServer, { values }: ParserSettings): () => void {
+    this.#sendOwn(server, raw('P', `\0${OWN}${swapSettingsQuery(values)}\0${NO_TYPES}`), '', FOREIGN)
+    server.send(message('B', SETTINGS_PORTAL, '', Buffer.alloc(6)), HIDDEN)
+    server.send(message('E', SETTINGS_PORTAL, int32(values.size)), HIDDEN)
+    return () => {
+      server.send(message('E', SETTINGS_PORTAL, int32(0)), HIDDEN)
+      server.send(message('C', `P${SETTINGS_PORTAL}`), HIDDEN)
+    }
+  }
+
   /** @returns false if the request has to wait for the server's responses, which may set `hasChangedResult` */
-  align(server: PooledServer, name: string, context: string | undefined): boolean {
+  align(server: PooledServer, name: string, state: SessionState, currentContext: string | undefined): boolean {
     const statement = this.#own.get(name)
+    const former = statement && formerSettings(statement, state)
+    const context = former === undefined ? currentContext : undefined
     const found = server.statements.get(name)
     if (statement !== undefined && found !== undefined) {
       if (found.statement !== statement && standsFor(found, statement, context)) found.statement = statement
@@ -114,12 +148,14 @@ export class PreparedStatements {
     this.#vacate(server, name)
     if (statement === undefined) return true
     const entry = { statement, context: canBeShared(statement) ? context : undefined }
+    const restoreSettings = former && this.#swapSettings(server, former)
     if (statement.source === 'sql') {
       this.#sendOwn(server, raw('P', `\0${statement.sql}\0${NO_TYPES}`), '', FOREIGN)
       server.send(message('B', PORTAL, '', Buffer.alloc(6)), HIDDEN)
       this.#sendOwn(server, message('E', PORTAL, int32(0)), name, entry)
       server.send(message('C', `P${PORTAL}`), HIDDEN)
     } else this.#sendOwn(server, raw('P', `${name}\0${statement.sql}\0${statement.types}`), name, entry)
+    restoreSettings?.()
     if (!statement.columns && (statement.source === 'protocol' || statement.types === NO_TYPES)) return true
     let hasOtherTypes = false
     // The client would decode rows by the description that it has cached.
@@ -201,7 +237,7 @@ export class PreparedStatements {
   }
 
   /** Records a change that SQL has made. */
-  apply(server: PooledServer, change: StatementChange): void {
+  apply(server: PooledServer, change: StatementChange, parsedWith: ParserSettings | undefined): void {
     if (change.tag === 'PREPARE') {
       const { name, sql, effects } = change
       // A copy does not keep the rest of a long text in memory.
@@ -211,6 +247,7 @@ export class PreparedStatements {
         effects,
         types: NO_TYPES,
         columns: undefined,
+        parsedWith,
       } as const
       this.#set(name, statement)
       server.statements.set(name, { statement, context: undefined })

@@ -1,5 +1,7 @@
 /** Prepared statements, and which of them the clients of a server connection can share. Pure. */
+import type { ParserSettings } from './parser-settings.ts'
 import type { Effects } from './statement-effects.ts'
+import { splitStatements } from './texts/sql-statements.ts'
 
 /** A statement as its client has prepared it. Its texts have one character for each byte. */
 export interface PreparedStatement {
@@ -11,6 +13,8 @@ export interface PreparedStatement {
   types: string
   /** The names and types of its result; undefined until the server has described it, and if they may change. */
   columns: string | undefined
+  /** undefined if the settings are not known. */
+  parsedWith: ParserSettings | undefined
 }
 
 export interface ServerStatement {
@@ -33,6 +37,16 @@ const RELATIVE_TIME = /['$]\s*(?:now|today|tomorrow|yesterday)\b/i
 
 export const canBeShared = ({ source, sql }: PreparedStatement): boolean =>
   source === 'protocol' && sql.length <= SHARED_CHARS_MAX && !RELATIVE_TIME.test(sql)
+
+/** Enough for the comments before a statement's first word. */
+const HEAD_TOKENS = 32
+/** Utility statements evaluate their literals when they run. */
+const ANALYZED = /^(?:select|insert|update|delete|merge|with|values|call|\()$/
+
+/** Whether the server may evaluate string literals when it prepares a statement. */
+export const hasLiterals = ({ source, sql }: PreparedStatement): boolean =>
+  /'|\$\D/.test(sql) &&
+  (source === 'sql' || ANALYZED.test(splitStatements(sql, 'standard', HEAD_TOKENS).statements[0]?.words[0] ?? ''))
 
 /** Whether a statement cannot be replayed, as a change of its result would go unnoticed. */
 export const isUndescribed = (statement: PreparedStatement | undefined): boolean =>

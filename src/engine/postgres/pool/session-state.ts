@@ -5,6 +5,13 @@ import type { TextRow } from '../wire/fields.ts'
 import type { Quoting } from '../wire/lexer.ts'
 import { message } from '../wire/messages.ts'
 import type { Outbox } from './outbox.ts'
+import {
+  doubtAfterSet,
+  PARSER_PARAMETERS,
+  PARSER_SETTINGS,
+  type ParserDoubt,
+  type ParserSettings,
+} from './parser-settings.ts'
 import type { PooledServer } from './pooled-server.ts'
 import { isUndescribed } from './server-statements.ts'
 import {
@@ -48,9 +55,6 @@ interface Suspected {
 /** A session with more settings, or longer ones, is pinned: each handover would be slow. */
 const SETTINGS_MAX = 500
 const SETTINGS_CHARS_MAX = 1 << 16
-/** The settings that change how the server reads constants. It replans by itself after changes of `search_path` and the role. */
-const PARSER_PARAMETERS = ['client_encoding', 'standard_conforming_strings', 'DateStyle', 'IntervalStyle', 'TimeZone']
-const PARSER_SETTINGS = ['array_nulls', 'lc_monetary', 'timezone_abbreviations', 'transform_null_equals', 'xmloption']
 const UNKNOWN_NAME = 'a setting whose name is not in the statement'
 const USES_SEQUENCE = /\b(?:insert|merge|copy|execute|call|nextval|setval)\b/i
 const CONSISTENCIES: readonly Consistency[] = ['off', 'eventual', 'session', 'global']
@@ -80,7 +84,9 @@ export class SessionState {
   #hasSequenceState = false
   /** The effects of the current transaction; undefined: it has none. */
   #suspected: Suspected | undefined
-  #parserContext: string | undefined
+  /** The span in which `parserSettings` may be outdated. */
+  parserDoubt: ParserDoubt | undefined
+  #parserSettings: ParserSettings | undefined
   #pinsSequences = false
   readonly #initial: InitialState
 
@@ -111,11 +117,24 @@ export class SessionState {
 
   /** Sessions with equal contexts get equal statements from equal texts. undefined: it is not known. */
   get parserContext(): string | undefined {
-    this.#parserContext ??= [
-      ...PARSER_PARAMETERS.map((name) => this.parameters.get(name)),
-      ...PARSER_SETTINGS.map((name) => this.settings.get(name)),
-    ].join('\0')
-    return this.isSuspect ? undefined : this.#parserContext
+    return this.isSuspect ? undefined : this.parserSettings?.key
+  }
+
+  /** undefined: they are not known. */
+  get parserSettings(): ParserSettings | undefined {
+    if (this.parserDoubt !== undefined) return undefined
+    if (this.#parserSettings === undefined) {
+      const values = new Map([
+        ...PARSER_PARAMETERS.map((name) => [name, this.parameters.get(name)] as const),
+        ...PARSER_SETTINGS.map((name) => [name, this.settings.get(name)] as const),
+      ])
+      this.#parserSettings = {
+        values,
+        key: [...values.values()].join('\0'),
+        searchPath: this.settings.get('search_path'),
+      }
+    }
+    return this.#parserSettings
   }
 
   get isSuspect(): boolean {
@@ -133,7 +152,7 @@ export class SessionState {
 
   #adopt(settings: Settings): void {
     this.settings = settings
-    this.#parserContext = undefined
+    this.#parserSettings = undefined
     this.#pinsSequences = /^(?:on|true|yes|1)$/i.test(this.setting(PIN_SEQUENCES))
   }
 
@@ -148,6 +167,7 @@ export class SessionState {
 
   /** @param name undefined if it is unknown */
   #noteVariable(name = UNKNOWN_VARIABLES): void {
+    if (this.parserDoubt !== 'transaction') this.parserDoubt = doubtAfterSet(name) ?? this.parserDoubt
     if (this.variables.has(name) || this.#initial.predefined.has(name)) return
     const count = this.variables.size + (this.#suspected?.variables.size ?? 0)
     if (!isSettingName(name) || count >= SETTINGS_MAX) this.#addUnseenState(UNKNOWN_NAME)
@@ -180,6 +200,7 @@ export class SessionState {
     if (unseenState !== undefined) this.#addUnseenState(unseenState)
     if (traits.has('any-state') || lastingState !== undefined || (traits.has('releases') && this.pin !== undefined))
       for (const trait of ['any-state', ...traits] as const) this.#suspect().traits.add(trait)
+    if (traits.has('resets')) this.parserDoubt ??= 'batch'
     for (const variable of variables) this.#noteVariable(nameOf(variable))
     for (const name of settings.map(nameOf)) {
       this.#noteVariable(name)
@@ -263,13 +284,14 @@ export class SessionState {
   }
 
   /** Tells the client the parameters that differ on a server. */
-  report({ parameters }: PooledServer, responses: Outbox): void {
+  report({ parameters, exchange }: PooledServer, responses: Outbox): void {
+    if (this.parserDoubt === 'batch' || exchange.status === 'I') this.parserDoubt = undefined
     if (parameters === this.parameters) return
     for (const [name, value] of parameters) {
       // A session that alternates between servers would look like a series of failovers.
       if (this.parameters.get(name) === value || name === 'in_hot_standby') continue
       responses.add(encodeParameter(name, value))
-      this.#parserContext = undefined
+      this.#parserSettings = undefined
     }
     this.parameters = parameters
   }

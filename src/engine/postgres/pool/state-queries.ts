@@ -47,6 +47,14 @@ const SETTING_ROW = `SELECT 'setting', pg_catalog.lower(n COLLATE pg_catalog."C"
 export const settingsQuery = (names: Iterable<string>): string =>
   `${SETTING_ROW} FROM pg_catalog.unnest(${textArray(names)}) n`
 
+/** Each of the first `values.size` rows makes a local setting, and the other rows undo them. undefined stands for the default. */
+export function swapSettingsQuery(values: ReadonlyMap<string, string | undefined>): string {
+  const names = [...values.keys()]
+  const swapped = Array.from(values.values(), (value) => (value === undefined ? 'NULL' : literal(value)))
+  const current = names.map((name) => `pg_catalog.current_setting('${name}')`)
+  return `SELECT pg_catalog.set_config(n, v, true) IS NULL FROM ROWS FROM (pg_catalog.unnest(${textArray([...names, ...names])}), pg_catalog.unnest(ARRAY[${swapped},${current}])) s(n, v)`
+}
+
 /** Returns rows of `variable` and each name that is defined. */
 export const variablesQuery = (names: Iterable<string>): string =>
   `SELECT 'variable', n FROM pg_catalog.unnest(${textArray(names)}) n WHERE pg_catalog.current_setting(n, true) IS NOT NULL`

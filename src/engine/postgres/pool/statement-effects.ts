@@ -5,6 +5,7 @@
  * Hot path of `npm run bench -- pool`: ordinary statements need two patterns and no tokens.
  */
 import type { Quoting } from '../wire/lexer.ts'
+import { doubtAfterSet } from './parser-settings.ts'
 import {
   ANY_NAME,
   type Body,
@@ -45,7 +46,7 @@ interface FoundEffects {
   traits: Set<Trait>
   /** The settings that it changes for the session. A number stands for the parameter that has the name; NaN: it is computed. */
   settings: (string | number)[]
-  /** The custom variables that it may define without changing them for the session, in the same notation. */
+  /** The custom variables and parser settings that it may set without changing them for the session, in the same notation. */
   variables: (string | number)[]
   /** State that the server can neither show nor reset. */
   lastingState?: string
@@ -87,7 +88,7 @@ function addWithoutTokens(text: string, found: FoundEffects): void {
 }
 
 function addVariable(name: string | number, found: FoundEffects): void {
-  if (typeof name === 'number' || name.includes('.')) found.variables.push(name)
+  if (typeof name === 'number' || name.includes('.') || doubtAfterSet(name)) found.variables.push(name)
 }
 
 /** Looks for the end of a call of `set_config` only this far, which keeps the time for nested calls linear. */
