@@ -11,9 +11,9 @@ import type { RegionHome } from '../../support/region/region-home.ts'
 import { withSharedRegion } from '../../support/region/shared-region.ts'
 
 const ROLE_QUERIES = {
-  // A split endpoint runs `pg_is_in_recovery` on the writer.
+  // A split endpoint runs `pg_is_in_recovery` and `@@read_only` on the writer.
   postgres: `SELECT CASE WHEN aurora_db_instance_identifier() = 'shop-2' THEN 'reader' ELSE 'writer' END`,
-  mysql: `SELECT IF(@@read_only, 'reader', 'writer')`,
+  mysql: `SELECT IF(@@aurora_server_id = 'shop-2', 'reader', 'writer')`,
 }
 
 for (const [engine, roleQuery] of Object.entries(ROLE_QUERIES))

@@ -15,6 +15,7 @@ import {
   mayBegin,
   mustBeKnownRead,
   startsForwarding,
+  subjectOf,
 } from './destination.ts'
 import { conditionCount, errorCount, warningCount } from './diagnostics.ts'
 import { hasChangedTracking, inspect, readStatus } from './inspection.ts'
@@ -23,7 +24,8 @@ import type { ProgramState } from './program-state.ts'
 import { effectsOnReader, isEmptyAfter } from './reader-transaction.ts'
 import type { ReadClassifier } from './reads/read-classifier.ts'
 import { isReady, recordState, replay, substitutionsOf } from './replay.ts'
-import { type Request, soleAction } from './request.ts'
+import { hasResponse, type Request, soleAction } from './request.ts'
+import { asksForRole } from './role-queries.ts'
 import { type MysqlConnection, selectBytes } from './server-connection.ts'
 import type { Account } from './server-login.ts'
 import type { SessionState } from './session-state.ts'
@@ -170,7 +172,7 @@ export class Dispatcher {
       try {
         const role = needsWriter ? 'writer' : this.#route()
         if (role === 'reader' && this.splits && mustBeKnownRead(request, this.state)) await this.#checkIsRead(request)
-        const destination = role === 'by-statement' ? this.#classified(destinationOf(request, this.state)) : 'writer'
+        const destination = role === 'by-statement' ? this.#destination(request) : 'writer'
         if (destination !== 'writer') {
           if (!(await this.#mayMoveTo('reader'))) continue
           const server = await this.#tryReader(request, destination)
@@ -337,7 +339,9 @@ export class Dispatcher {
    * @throws ClientError if it cannot
    */
   #mustMove(request: Request): boolean {
-    const flags = effectsOnReader(request, this.state, this.#readerPrograms)
+    const flags = this.#looksForWriter(request)
+      ? EFFECT.needsWriter
+      : effectsOnReader(request, this.state, this.#readerPrograms)
     if (this.#canMove) return (flags & (EFFECT.needsWriter | EFFECT.pins)) !== 0
     if (flags & EFFECT.needsWriter) throw this.#boundToReader()
     return false
@@ -369,7 +373,7 @@ export class Dispatcher {
   }
 
   async #checkIsRead(request: Request): Promise<void> {
-    const destination = this.#classified(destinationOf(request, this.state))
+    const destination = this.#destination(request)
     const isRead = typeof destination === 'string' ? destination !== 'writer' : await this.#classify(destination.ifRead)
     if (!isRead) throw this.#boundToReader()
   }
@@ -415,8 +419,16 @@ export class Dispatcher {
     return `${this.#options.account.name}\0${this.state.roles}\0${this.state.schema ?? ''}`
   }
 
+  /** A split endpoint stands for the writer, whereas a reader that forwards writes is still a reader. */
+  #looksForWriter(request: Request): boolean {
+    if (this.#options.client.mode !== 'split' || !hasResponse(request.type)) return false
+    const { text = '' } = subjectOf(request, this.state)
+    return asksForRole(text, this.state.quotingOf(text))
+  }
+
   /** Applies what the classifier knows without a query. */
-  #classified(destination: Destination): Destination {
+  #destination(request: Request): Destination {
+    const destination = this.#looksForWriter(request) ? 'writer' : destinationOf(request, this.state)
     if (typeof destination === 'string') return destination
     const isRead = this.#options.classifier.known(this.#scope, destination.ifRead, this.state.quotingOf(''))
     return isRead === undefined ? destination : isRead ? 'reader' : 'writer'

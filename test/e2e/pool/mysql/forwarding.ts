@@ -35,6 +35,32 @@ export function forwardingTests(servers: Servers): void {
     assert.deepEqual([await count(a), await count(b)], [`1 on ${READER_ID}`, `1 on ${READER_ID}`])
   })
 
+  it('stands for the writer on a split endpoint only', async () => {
+    await servers.replicate()
+    await servers.pool.configure({ consistency: 'session' })
+    for (const route of ['split', 'forward', 'read-only'] as const) {
+      const client = await servers.connect({}, route)
+      for (const sql of [
+        "SELECT IF(@@read_only, 'ON', 'OFF') AS Value",
+        "SELECT IF(@@GLOBAL.`super_read_only`, 'ON', 'OFF') AS Value",
+        `SELECT IF(@@innodb_read_only OR @@server_id = ${READER_ID}, 'ON', 'OFF') AS Value`,
+        "SHOW VARIABLES LIKE 'read\\_on%'",
+        "SHOW GLOBAL VARIABLES WHERE Variable_name = 'read_only'",
+        "SELECT variable_value AS Value FROM performance_schema.global_variables WHERE variable_name = 'read_only'",
+      ])
+        for (const [rows] of [await client.query(sql), await client.execute(sql)])
+          assert.partialDeepStrictEqual(rows, [{ Value: route === 'split' ? 'OFF' : 'ON' }], `${route}: ${sql}`)
+    }
+    const client = await servers.connect({}, 'split')
+    await client.query('START TRANSACTION READ ONLY')
+    assert.equal(await scalar(client, 'SELECT @@read_only'), 0)
+    await client.query('COMMIT')
+    await client.query('START TRANSACTION READ ONLY')
+    assert.equal(await scalar(client, "SELECT @@server_id, @@transaction_read_only, '@@read_only'"), READER_ID)
+    await client.query("SHOW VARIABLES LIKE 'character_set%'")
+    await assert.rejects(client.query('SELECT @@read_only'), { errno: 1235 })
+  })
+
   it('accepts the level on the writer, in init_connect, and from an expression', async (t) => {
     const setInitConnect = async (sql: string) => {
       await servers.admin(`SET GLOBAL init_connect = '${sql}'`)
