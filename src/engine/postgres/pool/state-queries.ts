@@ -47,7 +47,7 @@ const SETTING_ROW = `SELECT 'setting', pg_catalog.lower(n COLLATE pg_catalog."C"
 export const settingsQuery = (names: Iterable<string>): string =>
   `${SETTING_ROW} FROM pg_catalog.unnest(${textArray(names)}) n`
 
-/** Each of the first `values.size` rows makes a local setting, and the other rows undo them. undefined stands for the default. */
+/** Returns a query whose first `values.size` rows make local settings, which its other rows undo. undefined is the default. */
 export function swapSettingsQuery(values: ReadonlyMap<string, string | undefined>): string {
   const names = [...values.keys()]
   const swapped = Array.from(values.values(), (value) => (value === undefined ? 'NULL' : literal(value)))
