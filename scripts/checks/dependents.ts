@@ -27,15 +27,14 @@ export function findUses(sources: readonly SourceFile[], paths: readonly string[
   return new Map(sources.map((source) => [source.path, new Set(usedBy(source))]))
 }
 
-/** @returns the changed files and all that use them, each with the number of steps to the nearest changed one */
-export function findDependents(uses: Uses, changed: readonly string[]): Map<string, number> {
+/** @returns the changed files and all that use them */
+export function findDependents(uses: Uses, changed: readonly string[]): Set<string> {
   const users = Map.groupBy(
     [...uses].flatMap(([user, used]) => [...used].map((path) => ({ user, path }))),
     ({ path }) => path,
   )
-  const steps = new Map(changed.map((path) => [path, 0]))
-  // A map also iterates over entries that are added meanwhile, which makes this a breadth-first search.
-  for (const [path, count] of steps)
-    for (const { user } of users.get(path) ?? []) if (!steps.has(user)) steps.set(user, count + 1)
-  return steps
+  const found = new Set(changed)
+  // A set also iterates over entries that are added meanwhile.
+  for (const path of found) for (const { user } of users.get(path) ?? []) found.add(user)
+  return found
 }

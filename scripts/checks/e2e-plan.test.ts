@@ -1,22 +1,29 @@
 import assert from 'node:assert/strict'
 import { basename } from 'node:path'
 import { describe, it } from 'node:test'
-import { areaOf, type E2eFile, parseDeclaration } from './declaration.ts'
-import { type Checkout, isAreaChanged, planE2e } from './e2e-plan.ts'
+import { areaOf, isInArea } from './areas.ts'
+import { type E2eFile, parseDeclaration } from './declaration.ts'
+import { type Checkout, planE2e } from './e2e-plan.ts'
 import { parseSelection } from './selection.ts'
 
 const FILES: readonly E2eFile[] = Object.entries({
-  'api/shared-1': '40 s, always',
-  'api/shared-2': '40 s, always',
-  'api/short': '10 s, always',
-  'dsql/smoke': '50 s, always',
-  'hosts/timed': '5 s, always, alone',
-  'api/long': '100 s, if-time',
-  'dsql/endurance': '100 s, if-time',
-  'hosts/nine': '400 s, release, alone',
-}).map(([name, text]) => {
+  'api/shared-1': [40, 'always', '2027-01-02T10:00Z'],
+  'api/shared-2': [40, 'always'],
+  'api/short': [10, 'always', '2027-01-02T09:00Z'],
+  'dsql/smoke': [50, 'always'],
+  'hosts/timed': [5, 'always, alone'],
+  'api/long': [100, 'if-time'],
+  'dsql/endurance': [100, 'if-time'],
+  'hosts/nine': [400, 'release, alone'],
+}).map(([name, [seconds, text, time]]) => {
   const path = `test/e2e/${name}`
-  return { path, area: areaOf(path), ...(parseDeclaration(`// e2e: ${text}\n`) ?? assert.fail(text)) }
+  return {
+    path,
+    area: areaOf(path),
+    seconds,
+    pass: time && { time },
+    ...(parseDeclaration(`// e2e: ${text}\n`) ?? assert.fail(text)),
+  }
 })
 
 const NAMES = { stages: ['types', 'unit', 'e2e'], areas: ['api', 'dsql', 'hosts'] }
@@ -28,7 +35,6 @@ function plan(args: string, checkout: Partial<Checkout> = {}): string {
     commit: 'a',
     changed: [],
     smoke: ['test/e2e/dsql/smoke'],
-    due: [],
     sharesRegion: (path) => path.includes('shared'),
     ...checkout,
   })
@@ -43,7 +49,7 @@ describe('the end-to-end files of a run', () => {
   it('in CI are those that always run, and then changed areas first', () => {
     assert.equal(plan('--all', { changed: ['src/api/server.ts'] }), `${ALWAYS} long? endurance?`)
     assert.equal(plan('--all', { changed: ['src/dsql/base.ts'] }), `${ALWAYS} endurance? long?`)
-    const checkout = { commit: 'a', changed: [], smoke: [], due: [], sharesRegion: () => false }
+    const checkout = { commit: 'a', changed: [], smoke: [], sharesRegion: () => false }
     assert.deepEqual(planE2e(FILES, select('--all'), checkout).omitted, FILES.slice(-1))
   })
 
@@ -55,9 +61,13 @@ describe('the end-to-end files of a run', () => {
     assert.equal(plan('--release'), 'nine timed long endurance shared-1+shared-2 smoke short')
   })
 
-  it('without arguments are the smoke set, and due files as time remains', () => {
-    const due = ['hosts/nine', 'api/short', 'dsql/smoke', 'api/long', 'api/shared-1'].map((name) => `test/e2e/${name}`)
-    assert.equal(plan('', { due }), 'smoke short? shared-1?')
+  it('without arguments are the smoke set, whatever has changed', () => {
+    assert.equal(plan('', { changed: ['src/api/server.ts'] }), 'smoke')
+  })
+
+  it('with --stale are those without a pass, and then the oldest, as time remains', () => {
+    assert.equal(plan('--stale 5'), 'long? shared-2? endurance? smoke? nine? timed? short? shared-1?')
+    assert.equal(plan('--stale 5 --only hosts'), 'nine? timed?')
   })
 
   it('can be chosen by stage, area, tier and path', () => {
@@ -75,9 +85,11 @@ describe('the arguments of the checks', () => {
     assert.deepEqual(select('').stages, NAMES.stages)
     assert.deepEqual(select('--only unit,types').stages, ['types', 'unit'])
     assert.deepEqual(select('--only types,dsql').stages, ['types', 'e2e'])
+    assert.deepEqual(select('--stale 5').stages, ['e2e'])
   })
 
-  it('are refused if a name is unknown', () => {
+  it('are refused if a name is unknown, or a time is invalid', () => {
+    assert.throws(() => select('--stale 1h'), /--stale needs 1 to 99999 minutes/)
     assert.throws(() => select('--only unit,dqsl'), /unknown stage, tier or area dqsl/)
   })
 })
@@ -86,16 +98,18 @@ describe('an area', () => {
   it('has changed with its tests or sources, but not with the manual', () => {
     const changes = ['test/e2e/storage/a.ts', 'src/volume/a.ts', 'src/dsql/a.ts', 'docs/spec/volume.md']
     assert.deepEqual(
-      changes.map((path) => isAreaChanged('storage', [path])),
+      changes.map((path) => isInArea('storage', path)),
       [true, true, false, false],
     )
+    assert.ok(isInArea('migration', 'src/jobs/imports/import-job.ts'))
+    assert.ok(isInArea('upgrade', 'src/jobs/blue-green/switchover-steps.ts'))
   })
 })
 
 describe('a declaration', () => {
-  it('has a duration and a known tier', () => {
-    assert.deepEqual(parseDeclaration('// e2e: 5 s, if-time, alone\n'), { seconds: 5, tier: 'if-time', isAlone: true })
-    for (const text of ['', '// e2e: 5 s', '// e2e: 0 s, always', '// e2e: 5 s, often', '// e2e: 5 s, always, along'])
+  it('has a known tier', () => {
+    assert.deepEqual(parseDeclaration('// e2e: if-time, alone\n'), { tier: 'if-time', isAlone: true })
+    for (const text of ['', '// e2e: 5 s, always', '// e2e: often', '// e2e: always, along'])
       assert.equal(parseDeclaration(text), undefined, text)
   })
 })

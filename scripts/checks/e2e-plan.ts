@@ -1,32 +1,11 @@
 /** Chooses and orders the end-to-end files of a run. Pure. */
 import { hash } from 'node:crypto'
+import { isInArea } from './areas.ts'
 import type { E2eFile } from './declaration.ts'
 import type { Job } from './schedule.ts'
 import type { Selection } from './selection.ts'
 
-/** Words in the paths of an area's sources, besides the area's name. */
-const SOURCE_WORDS: Readonly<Record<string, readonly string[]>> = {
-  api: ['services'],
-  backup: ['archives', 'export', 'snapshots'],
-  cluster: ['control', 'instance', 'region'],
-  filesystem: ['fuse', 'file-server'],
-  global: ['link', 'secondaries', 'secondary', 'pairing'],
-  hosts: ['host', 'etcd', 'managers'],
-  monitoring: ['insights', 'metrics', 'recommendations'],
-  package: ['bin', 'testing', 'library', 'Dockerfile'],
-  proxy: ['gateway', 'ipc', 'relay', 'wire'],
-  security: ['iam', 'sandbox'],
-  serverless: ['pausing', 'scaling'],
-  storage: ['protocol', 'volume'],
-  upgrade: ['fixtures', 'records'],
-}
-
-export function isAreaChanged(area: string, changed: readonly string[]): boolean {
-  const word = new RegExp(`\\b(?:${[area, ...(SOURCE_WORDS[area] ?? [])].join('|')})\\b`)
-  return changed.some((path) => !path.endsWith('.md') && word.test(path))
-}
-
-type Choice = Pick<Selection, 'tests' | 'isRelease' | 'areas' | 'tiers' | 'parts'>
+type Choice = Pick<Selection, 'tests' | 'isRelease' | 'staleMinutes' | 'areas' | 'tiers' | 'parts'>
 
 /** The files that match the areas, tiers and parts of paths on the command line. */
 export const matchingFiles = (files: readonly E2eFile[], { areas, tiers, parts }: Choice): E2eFile[] =>
@@ -43,8 +22,6 @@ export interface Checkout {
   readonly changed: readonly string[]
   /** The files that `npm test` always runs. */
   readonly smoke: readonly string[]
-  /** The files that `npm test` runs as time remains, the most urgent first. */
-  readonly due: readonly string[]
   sharesRegion(path: string): boolean
 }
 
@@ -70,23 +47,35 @@ function requiredJobs(files: readonly E2eFile[], { sharesRegion }: Checkout): Jo
     .sort((a, b) => Number(b.isAlone) - Number(a.isAlone) || (b.seconds ?? 0) - (a.seconds ?? 0))
 }
 
-/** Changed areas come first. The commit's hash orders the rest, so that every file has its turn. */
-function byUrgency(files: readonly E2eFile[], { commit, changed }: Checkout): E2eFile[] {
-  const rank = ({ path, area, isAlone }: E2eFile): string =>
-    `${Number(!isAreaChanged(area, changed))}${Number(isAlone)}${hash('sha1', commit + path)}`
-  const ranks = new Map(files.map((file) => [file, rank(file)]))
+function sortedBy(files: readonly E2eFile[], rankOf: (file: E2eFile) => string): E2eFile[] {
+  const ranks = new Map(files.map((file) => [file, rankOf(file)]))
   return files.toSorted((a, b) => (`${ranks.get(a)}` < `${ranks.get(b)}` ? -1 : 1))
 }
+
+/**
+ * Changed areas come first, and then the months of the latest passes. CI commits no results, so the commit's hash orders the rest,
+ * and every file has its turn.
+ */
+function byUrgency(files: readonly E2eFile[], { commit, changed }: Checkout): E2eFile[] {
+  const areas = [...new Set(files.map(({ area }) => area))].filter((area) =>
+    changed.some((path) => isInArea(area, path)),
+  )
+  return sortedBy(files, ({ path, area, pass, isAlone }) =>
+    [!areas.includes(area), pass?.time.slice(0, 7), isAlone, hash('sha1', commit + path)].join(),
+  )
+}
+
+const byAge = (files: readonly E2eFile[]): E2eFile[] =>
+  sortedBy(files, ({ path, pass, isAlone }) => [pass?.time, isAlone, path].join())
 
 function divide(files: readonly E2eFile[], choice: Choice, checkout: Checkout) {
   const inTier = (wanted: E2eFile['tier']) => files.filter(({ tier }) => tier === wanted)
   const isNamed = choice.areas.length + choice.tiers.length + choice.parts.length > 0
+  if (choice.staleMinutes !== undefined) return { required: [], optional: byAge(files) }
   if (choice.isRelease || isNamed) return { required: files, optional: [] }
   if (choice.tests === 'all') return { required: inTier('always'), optional: byUrgency(inTier('if-time'), checkout) }
   if (choice.tests === 'named') return { required: inTier('always'), optional: [] }
-  const required = files.filter(({ path }) => checkout.smoke.includes(path))
-  const others = inTier('always').filter((file) => !required.includes(file))
-  return { required, optional: checkout.due.flatMap((due) => others.filter(({ path }) => path === due)) }
+  return { required: files.filter(({ path }) => checkout.smoke.includes(path)), optional: [] }
 }
 
 export function planE2e(all: readonly E2eFile[], choice: Choice, checkout: Checkout): Plan {

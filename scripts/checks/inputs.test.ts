@@ -12,8 +12,8 @@ const B = 'test/e2e/two/b.test.ts'
 const BOTH = `${A} ${B}`
 const UNIT = 'src/log.test.ts'
 const FILES = {
-  [A]: "// e2e: 5 s, always\nimport '../../support/region.ts'",
-  [B]: "// e2e: 5 s, always\nread(join(ROOT, 'docs', 'tutorial.md')); open('../../fixtures/' + name)",
+  [A]: "// e2e: always\nimport '../../support/region.ts'",
+  [B]: "// e2e: always\nread(join(ROOT, 'docs', 'tutorial.md')); open('../../fixtures/' + name)",
   [UNIT]: '',
   'test/support/region.ts': "spawn('./child.ts')",
   'test/support/child.ts': '',
@@ -42,7 +42,7 @@ describe('a run that continues repeats', () => {
   it('nothing without a change', () => assert.deepEqual(repeatedAfter(A, FILES[A]), []))
 
   it('the short stages after a new declaration', () =>
-    assert.deepEqual(repeatedAfter(A, FILES[A].replace('5 s, always', '9 s, release, alone')), CHEAP))
+    assert.deepEqual(repeatedAfter(A, FILES[A].replace('always', 'release, alone')), CHEAP))
 
   it('the users of a deleted file', () =>
     assert.deepEqual(repeatedAfter('test/support/child.ts', undefined), [...CHEAP, A, BOTH]))

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { isTest, parseSource, type SourceFile } from '../../test/rules/source-file.ts'
 import { DECLARATION } from './declaration.ts'
 import { findUses, type Uses } from './dependents.ts'
+import { RESULTS_FILE } from './results.ts'
 import type { Tally } from './tally.ts'
 
 const FIXTURES = 'test/fixtures/'
@@ -25,7 +26,7 @@ function listFiles(root: string): string[] {
   const args = ['ls-files', '-z', '--cached', '--others', '--exclude-standard']
   return execFileSync('git', args, { cwd: root, encoding: 'utf8', maxBuffer: 64 * 2 ** 20 })
     .split('\0')
-    .filter((path) => statSync(join(root, path), { throwIfNoEntry: false })?.isFile())
+    .filter((path) => path !== RESULTS_FILE && statSync(join(root, path), { throwIfNoEntry: false })?.isFile())
     .sort()
 }
 

@@ -4,18 +4,16 @@
  */
 import { recentChanges } from './changes.ts'
 import { readE2eFiles } from './declaration.ts'
-import { DueTests } from './due-tests.ts'
 import { Inputs } from './inputs.ts'
 import { Progress } from './progress.ts'
 import { parseSelection, usage } from './selection.ts'
 import { type Run, STAGES, type Stage } from './stages.ts'
-import { addTallies, NOTHING, ONE_FAILED, tallyLine } from './tally.ts'
-import type { Outcome } from './test-files.ts'
+import { addTallies, NOTHING, ONE_FAILED, type Outcome, tallyLine } from './tally.ts'
 
 function prepareRun(root: string): Run {
   const e2eFiles = readE2eFiles(root)
   const names = { stages: STAGES.map(({ name }) => name), areas: [...new Set(e2eFiles.map(({ area }) => area))] }
-  let chosen: Omit<Run, 'e2eFiles' | 'due' | 'passed'>
+  let chosen: Omit<Run, 'e2eFiles' | 'passed'>
   try {
     const selection = parseSelection(process.argv.slice(2), names)
     chosen = { ...selection, changes: recentChanges(root, selection.since) }
@@ -23,10 +21,9 @@ function prepareRun(root: string): Run {
     console.error(`${(error as Error).message.split('. ')[0]}\n${usage(names)}`)
     process.exit(2)
   }
-  const due = new DueTests(root, (path) => !e2eFiles.some((file) => file.path === path))
   const file = chosen.progress
   const passed = new Progress(file === undefined ? undefined : { file, inputs: new Inputs(root) })
-  return { ...chosen, e2eFiles, due, passed }
+  return { ...chosen, e2eFiles, passed }
 }
 
 interface Result extends Outcome {
@@ -42,7 +39,11 @@ async function runStage(stage: Stage, run: Run): Promise<Result> {
     outcome = await stage.run(run)
   } catch (error) {
     console.log(error)
-    outcome = { tally: ONE_FAILED, notes: [] }
+    outcome = {
+      tally: ONE_FAILED,
+      notes: [],
+      failures: [{ name: stage.name, command: `npm test -- --only ${stage.name}` }],
+    }
   }
   const seconds = (performance.now() - startedMs) / 1000
   console.log(`== ${stage.name}: ${tallyLine(outcome.tally)} (${seconds.toFixed(1)} s)`)
@@ -58,9 +59,11 @@ async function runStages(stages: readonly Stage[], run: Run): Promise<boolean> {
   const total = results.reduce((sum, { tally }) => addTallies(sum, tally), NOTHING)
   // A selection without tests counts as a failure.
   const nothingRan = total.passed + total.failed + total.skipped === 0
-  if (nothingRan) console.log('no test file matches the arguments')
+  if (nothingRan) console.log(`no test file matches the arguments${run.staleMinutes ? ' and fits into the time' : ''}`)
 
   for (const note of results.flatMap(({ notes }) => notes)) console.log(`\n${note}`)
+  for (const { name, command } of results.flatMap(({ failures }) => failures))
+    console.log(`\nfailed: ${name}\nrepeat: ${command}`)
   console.log('')
   for (const { name, tally, seconds } of results) {
     console.log(`${name.padEnd(10)} ${`${seconds.toFixed(1)} s`.padStart(8)}  ${tallyLine(tally)}`)

@@ -12,7 +12,7 @@ interface Ended {
 const KILL_AFTER_MS = 5_000
 
 /** Runs a program and shows its output. Stops it and its child processes after the time limit. */
-function show(command: readonly string[], limitMs: number): Promise<Ended> {
+function show(command: readonly string[], limitMs: number, onLine?: (line: string) => void): Promise<Ended> {
   return new Promise((resolve, reject) => {
     const [program = '', ...args] = command
     // In a new process group, because npm does not forward signals to child processes.
@@ -41,6 +41,7 @@ function show(command: readonly string[], limitMs: number): Promise<Ended> {
       process.stdout.write(text)
       const lines = (pending + text).split('\n')
       pending = lines.pop() ?? ''
+      for (const line of lines) onLine?.(line)
       lastLine = lines.findLast((line) => line.trim() !== '') ?? lastLine
     })
     child.on('error', reject)
@@ -60,8 +61,12 @@ export async function checkWithTool(command: readonly string[], limitMs: number)
 }
 
 /** Runs a program that prints `N passed, N failed` at the end. A failed exit without failed tests counts as one failure. */
-export async function checkWithTally(command: readonly string[], limitMs: number): Promise<Tally> {
-  const ended = await show(command, limitMs)
+export async function checkWithTally(
+  command: readonly string[],
+  limitMs: number,
+  onLine?: (line: string) => void,
+): Promise<Tally> {
+  const ended = await show(command, limitMs, onLine)
   if (ended.timedOut) console.log(`${command.join(' ')} was stopped after ${limitMs / 1000} s`)
   const tally = parseTallyLine(ended.lastLine)
   if (tally === undefined) {

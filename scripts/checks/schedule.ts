@@ -3,7 +3,7 @@
 /** Test files that run in one process. */
 export interface Job {
   readonly paths: readonly string[]
-  /** The declared duration; undefined for unit tests. */
+  /** The recorded duration; undefined for unit tests. */
   readonly seconds?: number
   readonly isAlone: boolean
   /** Whether it runs regardless of the deadline. */
@@ -28,11 +28,11 @@ const MARGIN = 1.5
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((a, b) => a + b, 0)
 
-/** How much longer than declared the files have taken on this machine; at least 1. */
+/** How much longer than recorded the files have taken on this machine; at least 1. */
 function slowdown(finished: Situation['finished']): number {
-  const declared = finished.filter(({ job }) => job.seconds !== undefined)
-  if (declared.length === 0) return 1
-  return Math.max(1, sum(declared.map(({ seconds }) => seconds)) / sum(declared.map(({ job }) => job.seconds ?? 0)))
+  const recorded = finished.filter(({ job }) => job.seconds !== undefined)
+  if (recorded.length === 0) return 1
+  return Math.max(1, sum(recorded.map(({ seconds }) => seconds)) / sum(recorded.map(({ job }) => job.seconds ?? 0)))
 }
 
 /** Decides about the first job of the queue. */

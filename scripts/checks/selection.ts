@@ -3,13 +3,12 @@ import { parseArgs } from 'node:util'
 import { TIERS, type Tier } from './declaration.ts'
 
 export interface Selection {
-  /**
-   * `all`: every case of each test. `named`: the requested stages and files. `due`: the smoke set, and what changes can
-   * affect.
-   */
-  readonly tests: 'all' | 'named' | 'due'
+  /** `all`: every case of each test. `named`: the requested stages and files. `short`: the files of `short-run.ts`. */
+  readonly tests: 'all' | 'named' | 'short'
   /** Whether everything runs, without a deadline and whatever has changed. */
   readonly isRelease: boolean
+  /** The time for the end-to-end files whose latest passes are the oldest. */
+  readonly staleMinutes: number | undefined
   readonly stages: readonly string[]
   readonly areas: readonly string[]
   readonly tiers: readonly Tier[]
@@ -30,6 +29,7 @@ export interface Names {
 export const usage = ({ stages, areas }: Names): string => `usage: npm test -- [OPTION ...] [PART-OF-A-PATH ...]
   --all               every case, as in CI
   --release           every case of every file, without a deadline
+  --stale MINUTES     the end-to-end files that have not passed for the longest time
   --only NAME[,NAME]  stages: ${stages.join(', ')}
                       tiers of e2e: ${TIERS.join(', ')}
                       areas of e2e: ${areas.join(', ')}
@@ -50,6 +50,7 @@ export function parseSelection(args: readonly string[], known: Names): Selection
       only: { type: 'string', multiple: true },
       all: { type: 'boolean' },
       release: { type: 'boolean', default: false },
+      stale: { type: 'string' },
       list: { type: 'boolean', default: false },
       since: { type: 'string' },
       progress: { type: 'string' },
@@ -61,10 +62,14 @@ export function parseSelection(args: readonly string[], known: Names): Selection
   if (unknown !== undefined) throw new Error(`unknown stage, tier or area ${unknown}`)
   const areas = known.areas.filter((area) => names.includes(area))
   const tiers = TIERS.filter((tier) => names.includes(tier))
-  const named = areas.length + tiers.length > 0 ? [...names, 'e2e'] : names
+  const { stale } = values
+  if (stale !== undefined && !/^[1-9]\d{0,4}$/.test(stale)) throw new Error('--stale needs 1 to 99999 minutes')
+  if (stale !== undefined && values.release) throw new Error('--stale excludes --release')
+  const named = areas.length + tiers.length > 0 || stale ? [...names, 'e2e'] : names
   return {
-    tests: values.all || values.release ? 'all' : names.length + parts.length === 0 ? 'due' : 'named',
+    tests: values.all || values.release || stale ? 'all' : names.length + parts.length === 0 ? 'short' : 'named',
     isRelease: values.release,
+    staleMinutes: stale === undefined ? undefined : Number(stale),
     stages: known.stages.filter((stage) => named.length === 0 || named.includes(stage)),
     areas,
     tiers,

@@ -16,6 +16,27 @@ export const addTallies = (a: Tally, b: Tally): Tally => ({
   skipped: a.skipped + b.skipped,
 })
 
+export interface Failure {
+  readonly name: string
+  /** Repeats it, with its seed. */
+  readonly command: string
+}
+
+export interface Outcome {
+  readonly tally: Tally
+  /** Errors and flaky files, to repeat them at the end of a long output. */
+  readonly notes: readonly string[]
+  readonly failures: readonly Failure[]
+}
+
+export const passedOutcome = (tally: Tally): Outcome => ({ tally, notes: [], failures: [] })
+
+export const joinOutcomes = (outcomes: readonly Outcome[]): Outcome => ({
+  tally: outcomes.reduce((sum, { tally }) => addTallies(sum, tally), NOTHING),
+  notes: outcomes.flatMap(({ notes }) => notes),
+  failures: outcomes.flatMap(({ failures }) => failures),
+})
+
 /** `N passed, N failed[, N skipped]`, the format that other programs parse. */
 export const tallyLine = ({ passed, failed, skipped }: Tally): string =>
   `${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import type { Job } from './schedule.ts'
 import { divideFiles } from './shared-process.ts'
-import type { Outcome } from './test-files.ts'
+import type { Outcome } from './tally.ts'
 
 const moduleAt = (path: string): string => JSON.stringify(join(import.meta.dirname, path))
 
@@ -41,12 +41,12 @@ function project(files: Readonly<Record<string, string>>) {
       const outcome = await runJobs(${JSON.stringify(jobs.map((job) => ({ isAlone: false, isRequired: true, ...job })))}, {
         atOnce: 1, deadlineSeconds: 1000, isStrict: ${isStrict}, progress: new Progress({ file: 'progress.json', inputs }),
         limitsOf: () => ({ testMs: 100_000, processMs: ${processMs} }),
-        onResult: (paths, hasPassed) => results.push([paths.join(), hasPassed]),
+        onPass: (paths) => results.push(...paths),
       })
       console.log(JSON.stringify({ ...outcome, results }))`
     writeFileSync(at('run.mjs'), program)
     // The test runner refuses to run inside another one, which it detects with this variable.
-    const { NODE_TEST_CONTEXT: _, ...env } = process.env
+    const { NODE_TEST_CONTEXT: _, BOREALIS_TEST_ALL: _all, BOREALIS_SEED: _seed, ...env } = process.env
     const { stdout } = spawnSync(process.execPath, ['run.mjs'], { cwd: directory.path, env, encoding: 'utf8' })
     const outcome: Outcome & { results: unknown } = JSON.parse(stdout.trim().split('\n').at(-1) ?? '')
     return { ...outcome, stdout, starts: readFileSync(at('starts'), { encoding: 'utf8', flag: 'a+' }) }
@@ -64,11 +64,20 @@ describe('test files', () => {
     const jobs = [{ paths: ['a.mjs', 'b.mjs'] }, { paths: ['c.mjs'] }, { paths: ['e.mjs', 'd.mjs'] }]
     const { tally, results, starts } = files.run({ jobs })
     assert.ok(tally.passed >= 1 && tally.failed >= 3, JSON.stringify(tally))
-    assert.deepEqual(
-      results,
-      jobs.map(({ paths }) => [paths.join(), false]),
-    )
+    assert.deepEqual(results, [])
     assert.equal(starts, 'abce')
+  })
+
+  it('that fail are named with a command that repeats them, and only complete passes are reported', () => {
+    const c = `console.log('chaos: BOREALIS_SEED=7'); ${WRONG}`
+    using files = project({ a: PASSES, b: WRONG, c, d: PASSES, e: `${PASSES}; it.skip('needs FUSE')` })
+    const jobs = ['ab', 'c', 'd', 'e'].map((names) => ({ paths: [...names].map((name) => `${name}.mjs`) }))
+    const { failures, results } = files.run({ jobs })
+    assert.deepEqual(failures, [
+      { name: 'is wrong', command: 'node_modules/.bin/node b.mjs' },
+      { name: 'is wrong', command: 'BOREALIS_SEED=7 node_modules/.bin/node c.mjs' },
+    ])
+    assert.deepEqual(results, ['d.mjs'])
   })
 
   it('may only skip listed tests in CI, also if a whole suite is skipped', () => {
@@ -112,7 +121,7 @@ describe('test files', () => {
     const jobs = [2000, 5].map((seconds, i) => ({ paths: [`${'ab'[i]}.mjs`], seconds, isRequired: false }))
     const { stdout, starts } = files.run({ jobs })
     assert.equal(starts, 'b')
-    assert.match(stdout, /\d s {2}\(declared 5 s\) +b\.mjs\nleft out, as it would not finish in time: a\.mjs\n/)
+    assert.match(stdout, /\d s {2}\(recorded 5 s\) +b\.mjs\nleft out, as it would not finish in time: a\.mjs\n/)
   })
 
   it('that have passed do not run again when a run continues, unless their inputs have changed', () => {

@@ -29,6 +29,7 @@ interface Failure {
 
 /** These failures only follow from others. */
 const CONSEQUENCES = ['subtestsFailed', 'cancelledByParent']
+const isCause = ({ failureType = '' }: Failure): boolean => !CONSEQUENCES.includes(failureType)
 
 /** `until`, `AbortSignal.timeout` and Playwright throw a `TimeoutError`. A hook's failure wraps its cause. */
 function isTimeout(error: unknown): boolean {
@@ -39,7 +40,7 @@ function isTimeout(error: unknown): boolean {
 
 /** @param wasStopped whether the process has exceeded its own time limit, which aborts its tests */
 function isOnlyTimeouts(failures: readonly Failure[], wasStopped: boolean): boolean {
-  const causes = failures.filter(({ failureType = '' }) => !CONSEQUENCES.includes(failureType))
+  const causes = failures.filter(isCause)
   return (
     causes.length > 0 && causes.every((each) => isTimeout(each) || (wasStopped && each.failureType === 'testAborted'))
   )
@@ -55,6 +56,8 @@ export interface ProcessResult {
   readonly tally: Tally
   readonly report: string
   readonly skipped: readonly string[]
+  /** The tests that have failed by themselves, each with the file that defines it. */
+  readonly failed: readonly { readonly name: string; readonly file: string }[]
   /** Whether it failed, but without a wrong result. */
   readonly hasTimedOut: boolean
   readonly seconds: number
@@ -79,7 +82,11 @@ export async function runProcess(paths: readonly string[], limits: ProcessLimits
   let suitesSkipped = 0
   const skipped: string[] = []
   const failures: Failure[] = []
-  events.on('test:fail', ({ details }) => failures.push(details.error))
+  const failed: { name: string; file: string }[] = []
+  events.on('test:fail', ({ name, file = '', details: { error } }) => {
+    failures.push(error)
+    if (isCause(error)) failed.push({ name, file: relative(process.cwd(), file) })
+  })
   events.on('test:pass', (event) => {
     const line = skippedLine(event)
     if (line === undefined) return
@@ -105,6 +112,7 @@ export async function runProcess(paths: readonly string[], limits: ProcessLimits
     tally: wasStopped ? { ...tally, failed: Math.max(tally.failed, 1) } : tally,
     report: wasStopped ? `${report}the process was stopped after ${limits.processMs / 1000} s\n` : report,
     skipped,
+    failed,
     hasTimedOut: isOnlyTimeouts(failures, wasStopped),
     seconds: (performance.now() - startedMs) / 1000,
   }

@@ -1,8 +1,10 @@
 /** Prepares a release in a checkout: its version, its section of the change log, the homes that later versions must open, and its packages. */
+
 import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { UserError } from '../../src/system/user-error.ts'
+import { RESULTS_FILE } from '../checks/results.ts'
 import { type Tally, tallyLine } from '../checks/tally.ts'
 
 export interface ReleaseSteps {
@@ -40,7 +42,9 @@ function releasedTexts(root: string, version: string, date: string): string[] {
 export async function prepareRelease(root: string, version: string, date: string, steps: ReleaseSteps): Promise<void> {
   const git = (...args: readonly string[]): string => execFileSync('git', args, { cwd: root, encoding: 'utf8' })
   const texts = releasedTexts(root, version, date)
-  if (git('status', '--porcelain') !== '') throw new UserError('there are uncommitted changes: commit them first')
+  // An earlier attempt has recorded its passes.
+  if (git('status', '--porcelain', '--', `:!${RESULTS_FILE}`) !== '')
+    throw new UserError('there are uncommitted changes: commit them first')
 
   const undo = (): void => {
     git('checkout', '--quiet', '--', ...CHANGED_FILES)

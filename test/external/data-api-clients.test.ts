@@ -1,4 +1,4 @@
-// e2e: 600 s, release
+// e2e: release
 /**
  * Runs the test suites of clients of the Data API, which their authors run against AWS, against clusters of both engines.
  *

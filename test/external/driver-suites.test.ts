@@ -1,4 +1,4 @@
-// e2e: 1500 s, release
+// e2e: release
 /**
  * Runs the integration tests of node-postgres and mysql2 through each kind of endpoint of a pool. A file may fail only if it also
  * fails directly.

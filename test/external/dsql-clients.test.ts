@@ -1,4 +1,4 @@
-// e2e: 600 s, release
+// e2e: release
 /**
  * Runs AWS's tools for Prisma and its adapter for SQLAlchemy, with their own tests and examples, against a DSQL endpoint.
  *

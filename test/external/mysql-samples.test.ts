@@ -1,4 +1,4 @@
-// e2e: 60 s, release
+// e2e: release
 /**
  * Imports two public sample databases, from their scripts and from a running server: Sakila (Oracle, BSD licence) and Chinook (Luis
  * Rocha, github.com/lerocha/chinook-database).

@@ -1,4 +1,4 @@
-// e2e: 650 s, release, alone
+// e2e: release, alone
 /**
  * Runs tests of MySQL's own suite on a volume and on a local disk, and compares the results:
  *

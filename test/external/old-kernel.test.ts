@@ -1,4 +1,4 @@
-// e2e: 1800 s, release, alone
+// e2e: release, alone
 /**
  * Runs a command of this machine under another kernel, in qemu without hardware support:
  *

@@ -1,4 +1,4 @@
-// e2e: 3600 s, release
+// e2e: release
 /**
  * Runs the test suites of object-relational mappers against a cluster, as its master user, and against a plain PostgreSQL server
  * with the same programs, as its superuser. Prints the tests whose results differ.

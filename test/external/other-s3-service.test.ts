@@ -1,4 +1,4 @@
-// e2e: 80 s, release
+// e2e: release
 /**
  * Backups in an S3 service that we have not written: installs s3rver from npm into a temporary folder, and backs up and restores a
  * cluster with it.

@@ -1,4 +1,4 @@
-// e2e: 200 s, release
+// e2e: release
 /**
  * Runs small programs with Rails' Active Record, Django, SQLAlchemy, JDBC and Prisma through each kind of endpoint of a pool. Their
  * start-up statements, prepared statements and savepoints must work, and must not pin a connection.

@@ -1,4 +1,4 @@
-// e2e: 60 s, release
+// e2e: release
 /**
  * Imports two public sample databases for PostgreSQL, from their scripts and from a server into which `psql` has loaded them.
  *

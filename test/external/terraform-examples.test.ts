@@ -1,4 +1,4 @@
-// e2e: 2400 s, release
+// e2e: release
 /**
  * Applies the examples of the modules terraform-aws-rds-aurora and terraform-aws-rds-proxy, plans again and destroys them.
  * Only the sources of modules differ.

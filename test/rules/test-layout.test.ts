@@ -1,11 +1,13 @@
 /** Every file in `test/` is used by a stage of `npm test`, or by a release. */
 import assert from 'node:assert/strict'
 import { globSync, readFileSync, statSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { describe, it } from 'node:test'
+import { AREA_SOURCES, isInArea } from '../../scripts/checks/areas.ts'
 import { DECLARATION_FORMAT, parseDeclaration, readE2eFiles } from '../../scripts/checks/declaration.ts'
 import { expectedSeconds } from '../../scripts/checks/schedule.ts'
-import { findUnitFiles, SMOKE } from '../../scripts/checks/stages.ts'
+import { SLOW_UNIT_FILES, SMOKE } from '../../scripts/checks/short-run.ts'
+import { findUnitFiles } from '../../scripts/checks/stages.ts'
 import { parseSource, root, sourceFiles } from './source-file.ts'
 import { unreachedFiles } from './unreached-files.ts'
 
@@ -29,6 +31,20 @@ describe('end-to-end files', () => {
         path,
       )
   })
+
+  it('have areas that cover each directory of src', () => {
+    const areas = Object.keys(AREA_SOURCES)
+    const samples = new Map(globSync('src/**/*.ts', { cwd: root }).map((path) => [dirname(path), path]))
+    const unclaimed = [...samples.values()].filter((path) => !areas.some((area) => isInArea(area, path)))
+    const patterns = Object.values(AREA_SOURCES).flat()
+    const unused = patterns.filter((pattern) => globSync(`src/${pattern}`, { cwd: root }).length === 0)
+    assert.deepEqual([...unclaimed, ...unused], [])
+    assert.deepEqual(new Set(e2eFiles.map(({ area }) => area)), new Set([...areas, 'external']))
+  })
+})
+
+it('the slow unit tests exist', () => {
+  assert.deepEqual([...new Set(SLOW_UNIT_FILES).difference(new Set(findUnitFiles(root)))], [])
 })
 
 describe('a file that no stage reaches', () => {

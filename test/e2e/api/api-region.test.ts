@@ -1,4 +1,4 @@
-// e2e: 120 s, always
+// e2e: always
 /** Manages clusters through the API of a region with real engines. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'

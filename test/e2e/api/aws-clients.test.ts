@@ -1,4 +1,4 @@
-// e2e: 40 s, always
+// e2e: always
 /** AWS's command line and botocore, the library below boto3, if they are installed. */
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'

@@ -1,4 +1,4 @@
-// e2e: 10 s, always
+// e2e: always
 /** A region in which no engine is installed answers requests about parameters without installing one. */
 import assert from 'node:assert/strict'
 import { mkdirSync, readdirSync, unlinkSync } from 'node:fs'

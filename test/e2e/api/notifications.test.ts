@@ -1,4 +1,4 @@
-// e2e: 30 s, if-time
+// e2e: if-time
 /** A real region delivers its events, also those that were waiting when it was killed or stopped. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: 170 s, if-time
+// e2e: if-time
 /**
  * Rotates the managed passwords of a PostgreSQL and a MySQL cluster under load, and counts the logins that fail.
  *

@@ -1,4 +1,4 @@
-// e2e: 60 s, if-time
+// e2e: if-time
 /** Clusters with Aurora's version names run the default build of their series, and say so. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'

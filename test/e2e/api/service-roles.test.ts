@@ -1,4 +1,4 @@
-// e2e: 15 s, always
+// e2e: always
 /** Background workers of libraries run as the superuser, in databases whose settings and objects belong to users. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

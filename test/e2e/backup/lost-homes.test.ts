@@ -1,4 +1,4 @@
-// e2e: 340 s, release
+// e2e: release
 /**
  * The machine is lost under load, and its clusters are restored from the backup store alone:
  *

@@ -1,4 +1,4 @@
-// e2e: 320 s, release
+// e2e: release
 /** A suspended region is restored elsewhere, and then wakes up. Afterwards its successor is lost too. */
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 35 s, always
+// e2e: always
 /** Backups through `down` and `up`, and in a copy of the home. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'

@@ -1,4 +1,4 @@
-// e2e: 140 s, always
+// e2e: always
 /** Snapshots of real databases outlive their clusters and their region. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

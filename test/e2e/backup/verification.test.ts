@@ -1,4 +1,4 @@
-// e2e: 260 s, release
+// e2e: release
 /** `borealis backup` on one host: real engines check the restored data, and corruption in the store or in a table is found. */
 import assert from 'node:assert/strict'
 import { readdirSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 255 s, always
+// e2e: always
 /**
  * A region with a cluster with readers under constant load. Checks which instance is the writer after each kind of failure,
  * where endpoints lead, that a crash of the region interrupts nothing, and that no acknowledged row is missing at the end.

@@ -1,4 +1,4 @@
-// e2e: 120 s, if-time
+// e2e: if-time
 /** Checks that the memory and the descriptors of nodes stay limited under load, with changing writers. */
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 150 s, if-time
+// e2e: if-time
 /**
  * Replaces and kills the processes of an instance. Clients must only notice a pause when the file server is replaced under
  * the running engine. After any kill, all acknowledged rows must exist, and no process may remain.

@@ -1,4 +1,4 @@
-// e2e: 140 s, if-time
+// e2e: if-time
 /**
  * Runs the test of `cluster-chaos.test.ts` with MySQL, or for any time:
  *

@@ -1,4 +1,4 @@
-// e2e: 10 s, always
+// e2e: always
 /** A trial start must report parameters with which the engine cannot start, and leave nothing behind. */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 70 s, always
+// e2e: always
 /** Runs the commands of docs/tutorial.md in one shell, and compares their output with the page. */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'

@@ -1,4 +1,4 @@
-// e2e: 100 s, if-time
+// e2e: if-time
 /** After a crash of the writer, its successor, the reader and a clone have the writer's pages in their caches, without clients. */
 import assert from 'node:assert/strict'
 import { stat } from 'node:fs/promises'

@@ -1,4 +1,4 @@
-// e2e: 320 s, release
+// e2e: release
 /**
  * Carries out every action of the console by clicks in Chromium, on a serverless cluster that it creates, and checks each result
  * outside of the page. `--engine MySQL` chooses the other engine; `--folder` receives screenshots.

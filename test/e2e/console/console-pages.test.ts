@@ -1,4 +1,4 @@
-// e2e: 330 s, release
+// e2e: release
 /**
  * Opens every page and dialog of the console in Chromium, light and dark and in three widths. It fails on findings of
  * axe-core. `--folder` receives screenshots. `--only` and `--widths` take lists, with commas. With `--ordinary-user`, the region does not run as root.

@@ -1,4 +1,4 @@
-// e2e: 20 s, always
+// e2e: always
 /** The commit path of DSQL with two processors and a base, on plain PostgreSQL servers (docs/spec/dsql.md). */
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: 40 s, if-time
+// e2e: if-time
 /**
  * `node test/e2e/dsql/dsql-constraints.test.ts [--seconds N] [--seed S]` runs random transactions and DDL on two processors, on tables with
  * all kinds of keys and few values, so that most transactions meet. No server may stop, all must have the same rows, and no

@@ -1,4 +1,4 @@
-// e2e: 20 s, always
+// e2e: always
 /**
  * Histories of transfers and lists on two processors with real PostgreSQL servers. First the checker must find the anomalies
  * of a cluster in which one safeguard is switched off, and then none in a cluster that loses its processes.

@@ -1,4 +1,4 @@
-// e2e: 170 s, release, alone
+// e2e: release, alone
 /**
  * DSQL clusters on other kinds of regions: three hosts, one of which is lost; that of an ordinary user; one without mounts.
  *

@@ -1,4 +1,4 @@
-// e2e: 90 s, if-time, alone
+// e2e: if-time, alone
 /**
  * `node test/e2e/dsql/dsql-kills.test.ts [--kills 20] [--minutes M] [--seed S] [--copies 1|3|6]` kills the processes of a DSQL cluster at the steps of commits
  * and at random, under transfers and list-append transactions on all endpoints. It fails if a commit was lost or

@@ -1,4 +1,4 @@
-// e2e: 20 s, always
+// e2e: always
 /** Random DDL, DML and settings on two processors of DSQL. `BOREALIS_DSQL_STATEMENTS` chooses their number. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: 330 s, if-time, alone
+// e2e: if-time, alone
 /** One partition and one loss of each region, a reseed, and the replacement of a peer. */
 import { describeRegionFaults } from './region-faults.ts'
 

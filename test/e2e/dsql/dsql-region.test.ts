@@ -1,4 +1,4 @@
-// e2e: 135 s, always
+// e2e: always
 /** A DSQL cluster in a region: its commands, endpoints and snapshots, and the ends of its processes (docs/use/dsql.md). */
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'

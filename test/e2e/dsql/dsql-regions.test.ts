@@ -1,4 +1,4 @@
-// e2e: 310 s, release, alone
+// e2e: release, alone
 /**
  * A DSQL cluster in two real regions with a witness, each with one copy of its storage. Clients write in both regions while each
  * region is cut off or lost in turn, and their history is checked:

@@ -1,4 +1,4 @@
-// e2e: 110 s, if-time
+// e2e: if-time
 /**
  * Fills the overlays of a DSQL cluster's processors under load, changes their number, freezes the adjudicator, disables the KMS
  * key, and kills all processes of the region.

@@ -1,4 +1,4 @@
-// e2e: 20 s, always
+// e2e: always
 /** The endpoints of two DSQL processors, with the real commit path and catalog on plain PostgreSQL servers. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: 20 s, always
+// e2e: always
 /** A DSQL cluster with the catalog of `747564c3`, whose servers are upgraded one by one. Later tests continue earlier ones. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 15 s, always
+// e2e: always
 /**
  * Durable writes on real file systems. Two nodes of a zone each write a page, followed immediately by a power cut. Both pages
  * must remain, however the file system treats direct writes, and however the files were created.

@@ -1,4 +1,4 @@
-// e2e: 95 s, always
+// e2e: always
 /**
  * All versions of PostgreSQL must write whole pages through the mount, because `full_page_writes` is off. A crash during writes
  * must leave no damaged page.

@@ -1,4 +1,4 @@
-// e2e: 25 s, always, alone
+// e2e: always, alone
 /** Kills and replaces file servers under a running program, which must only notice a pause. */
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'

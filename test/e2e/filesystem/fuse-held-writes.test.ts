@@ -1,4 +1,4 @@
-// e2e: 10 s, always
+// e2e: always
 /** While writes cannot complete, as without a quorum, the server holds a limited number of bytes, and reads continue. */
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'

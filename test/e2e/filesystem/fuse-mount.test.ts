@@ -1,4 +1,4 @@
-// e2e: 15 s, always
+// e2e: always
 
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'

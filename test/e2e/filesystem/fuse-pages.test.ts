@@ -1,4 +1,4 @@
-// e2e: 10 s, always
+// e2e: always
 /**
  * The kernel may split a write when its source must be loaded into memory first. Database pages must never be split.
  * Observed with Linux 6.18: through the page cache, pages are split. With direct I/O, a write from at most 256 pages of memory

@@ -1,4 +1,4 @@
-// e2e: 150 s, if-time
+// e2e: if-time
 /**
  * Tests a writer whose pages the kernel writes back, with page workers on any host. These programs test many LSNs and crashes:
  *

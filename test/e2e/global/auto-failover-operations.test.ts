@@ -1,4 +1,4 @@
-// e2e: 420 s, release, alone
+// e2e: release, alone
 /** A global cluster with automatic failover through local failures, its lag limit, manual role changes and waivers. */
 import assert from 'node:assert/strict'
 import { describe } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: 800 s, release, alone
+// e2e: release, alone
 /** Three losses and three partitions of each of three regions, under a ledger load. */
 import { describe } from 'node:test'
 import { POSTGRES } from '../../support/global/global-database.ts'

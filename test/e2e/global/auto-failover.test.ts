@@ -1,4 +1,4 @@
-// e2e: 260 s, if-time, alone
+// e2e: if-time, alone
 /** The short form of `auto-failover-postgres.test.ts` and `auto-failover-mysql.test.ts`. */
 import { describe } from 'node:test'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'

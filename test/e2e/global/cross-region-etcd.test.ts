@@ -1,4 +1,4 @@
-// e2e: 20 s, always
+// e2e: always
 /** Real members of etcd behind real links: two regions, their witness, and a fourth region. */
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs'

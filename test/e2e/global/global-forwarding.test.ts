@@ -1,4 +1,4 @@
-// e2e: 220 s, if-time, alone
+// e2e: if-time, alone
 /** Global write forwarding between two real regions. */
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it, type TestContext } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: 370 s, release, alone
+// e2e: release, alone
 /**
  * `rds.global_db_rpo` and the status functions in two real regions. It waits for the limit of 20 s twice:
  *

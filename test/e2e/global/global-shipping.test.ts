@@ -1,4 +1,4 @@
-// e2e: 120 s, if-time
+// e2e: if-time
 /** Shipping between real regions, through interruptions, kills and the limit of the kept log. */
 import assert from 'node:assert/strict'
 import { existsSync, readdirSync } from 'node:fs'

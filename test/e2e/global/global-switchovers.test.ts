@@ -1,4 +1,4 @@
-// e2e: 470 s, release, alone
+// e2e: release, alone
 /**
  * Switches a global database over 20 times under load, kills its regions during further switchovers, and fails it over:
  *

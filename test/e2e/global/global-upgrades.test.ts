@@ -1,4 +1,4 @@
-// e2e: 260 s, release
+// e2e: release
 /** Major upgrades through `ModifyGlobalCluster`, in two real regions. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: 60 s, release, alone
+// e2e: release, alone
 /**
  * `rds.global_db_rpo` and the status functions in real instances of both engines. The test plays the region, so it needs no waiting
  * for the limit. Run it with `node_modules/.bin/node --test test/e2e/global/held-commits.test.ts`.

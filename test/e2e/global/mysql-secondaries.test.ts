@@ -1,4 +1,4 @@
-// e2e: 90 s, if-time
+// e2e: if-time
 /**
  * `node test/e2e/global/mysql-secondaries.test.ts`: secondaries of MySQL through what is particular to its binary log: a failover within the
  * primary region, a purged log, a time without instances, and a backup store as the source. `--measure` only measures the lag of

@@ -1,4 +1,4 @@
-// e2e: 130 s, if-time
+// e2e: if-time
 /** Real instances of both engines enforce a primary lease. The test plays the region, whose clock is the same as theirs. */
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it } from 'node:test'

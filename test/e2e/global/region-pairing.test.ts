@@ -1,4 +1,4 @@
-// e2e: 160 s, if-time
+// e2e: if-time
 /** Pairing of real regions with `borealis region`. Run it with `node --test`. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'

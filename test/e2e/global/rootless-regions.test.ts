@@ -1,4 +1,4 @@
-// e2e: 750 s, release, alone
+// e2e: release, alone
 /** Three regions run without root, and download etcd on first use. */
 import { after, describe } from 'node:test'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'

@@ -1,4 +1,4 @@
-// e2e: 25 s, if-time
+// e2e: if-time
 /** `borealis global add` does not put the data of a private cluster into the default security group. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

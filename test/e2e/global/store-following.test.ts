@@ -1,4 +1,4 @@
-// e2e: 160 s, if-time
+// e2e: if-time
 /**
  * `node test/e2e/global/store-following.test.ts`: a secondary that follows the backup store of another home, through everything that can happen to
  * it and to its source. It takes some minutes, as each piece needs more than 10 s. `--measure` only measures its lag.

@@ -1,4 +1,4 @@
-// e2e: 340 s, release, alone
+// e2e: release, alone
 /** Automatic failover of a primary in a region of three hosts. Its secondary and its witness are two more machines. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'

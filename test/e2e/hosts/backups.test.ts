@@ -1,4 +1,4 @@
-// e2e: 420 s, release, alone
+// e2e: release, alone
 /** Backups cannot stop unnoticed: every host checks the store, and a verification that loses its manager is cleaned up. */
 import assert from 'node:assert/strict'
 import { existsSync, readdirSync } from 'node:fs'

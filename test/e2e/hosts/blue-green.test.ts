@@ -1,4 +1,4 @@
-// e2e: 400 s, release, alone
+// e2e: release, alone
 /** A blue/green deployment whose writers are on different hosts, with clients on a third one. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: 300 s, release, alone
+// e2e: release, alone
 /** Three hosts on a machine that other programs keep busy (docs/use/failover.md#busy-hosts). */
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'

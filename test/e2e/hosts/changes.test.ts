@@ -1,4 +1,4 @@
-// e2e: 420 s, release, alone
+// e2e: release, alone
 /** Hosts are stopped, replaced and drained under load, until a single machine is left (docs/operate/several-hosts.md). */
 import assert from 'node:assert/strict'
 import { cpSync, existsSync, rmSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 80 s, if-time, alone
+// e2e: if-time, alone
 /** Clients, commands and SQL use a cluster from every host, while its writer and the active manager are on different ones. */
 import assert from 'node:assert/strict'
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

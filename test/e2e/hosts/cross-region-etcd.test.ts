@@ -1,4 +1,4 @@
-// e2e: 240 s, release, alone
+// e2e: release, alone
 /** The witness of a global cluster grows to three hosts, and loses some. The other two regions are a machine each. */
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it, type TestContext } from 'node:test'

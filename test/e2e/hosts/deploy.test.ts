@@ -1,4 +1,4 @@
-// e2e: 70 s, if-time, alone
+// e2e: if-time, alone
 /** Runs the command lines of `deploy/` on three hosts, with the environment and the signals that Docker and systemd would give. */
 import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'

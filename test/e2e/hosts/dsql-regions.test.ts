@@ -1,4 +1,4 @@
-// e2e: 500 s, release, alone
+// e2e: release, alone
 /** A DSQL cluster with one peer in a region of three hosts. The other peer and the witness are on a machine each. */
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it, type TestContext } from 'node:test'

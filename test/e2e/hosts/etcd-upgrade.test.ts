@@ -1,4 +1,4 @@
-// e2e: 110 s, release
+// e2e: release
 /** Members of earlier releases of etcd, added as learners like those of a region, are upgraded while a client writes. */
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readFileSync, readlinkSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'

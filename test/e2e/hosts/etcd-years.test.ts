@@ -1,4 +1,4 @@
-// e2e: 200 s, release, alone
+// e2e: release, alone
 /** Three hosts begin on etcd 3.4 with a small quota. It fills up and is upgraded, under load (docs/operate/etcd.md). */
 import assert from 'node:assert/strict'
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 210 s, release, alone
+// e2e: release, alone
 /** A machine outside of the region uses all endpoints by their names (docs/operate/external-clients.md). */
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'

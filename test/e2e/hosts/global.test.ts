@@ -1,4 +1,4 @@
-// e2e: 360 s, release, alone
+// e2e: release, alone
 /**
  * A global cluster whose primary is in a region of three hosts, and whose secondary is on a fourth machine. Clients of its writer
  * endpoint are there, and on a fifth machine outside both regions.

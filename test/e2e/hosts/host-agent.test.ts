@@ -1,4 +1,4 @@
-// e2e: 90 s, always
+// e2e: always
 /** The agent of a single host is killed, hangs, or outlives its region, while an encrypted cluster runs. */
 import assert from 'node:assert/strict'
 import { readdirSync, rmSync } from 'node:fs'

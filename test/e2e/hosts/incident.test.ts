@@ -1,4 +1,4 @@
-// e2e: 320 s, release, alone
+// e2e: release, alone
 /** The minutes before the active manager's host lost power can be reconstructed from the other hosts. */
 import assert from 'node:assert/strict'
 import { appendFileSync, existsSync, readdirSync, readFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 140 s, if-time, alone
+// e2e: if-time, alone
 /** The history of Performance Insights survives the loss of the instance's host, which is also the active manager. */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'

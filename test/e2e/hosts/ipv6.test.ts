@@ -1,4 +1,4 @@
-// e2e: 70 s, if-time, alone
+// e2e: if-time, alone
 /** Hosts that have only IPv6 addresses, apart from loopback. */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'

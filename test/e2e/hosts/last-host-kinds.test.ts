@@ -1,4 +1,4 @@
-// e2e: 120 s, release, alone
+// e2e: release, alone
 /** `host recover` with MySQL and DSQL, on a survivor that ran until the end and was stopped cleanly. */
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: 220 s, release, alone
+// e2e: release, alone
 /** Two of three hosts are lost for good, after the third has fallen behind. The region continues there, and grows again. */
 import assert from 'node:assert/strict'
 import { existsSync, globSync, mkdirSync, readFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 190 s, release, alone
+// e2e: release, alone
 /** HAProxy and keepalived, configured as in docs/operate/load-balancers.md, through the loss of the writer's host. */
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'

@@ -1,4 +1,4 @@
-// e2e: 330 s, release, alone
+// e2e: release, alone
 /** Maintenance mode and placement. The fourth host could rebuild the storage copies of any other. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: 250 s, release, alone
+// e2e: release, alone
 /** The real Prometheus watches three hosts with the files of `deploy/` while two are lost, and support bundles are collected. */
 import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 200 s, release, alone
+// e2e: release, alone
 /** VPCs and security groups between two hosts. All targets are servers of the test or of its region. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'

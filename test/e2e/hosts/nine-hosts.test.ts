@@ -1,4 +1,4 @@
-// e2e: 260 s, release, alone
+// e2e: release, alone
 /** Nine hosts in three zones lose a zone and one more host under load, as Aurora's paper demands of six copies. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'

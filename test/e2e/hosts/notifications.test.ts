@@ -1,4 +1,4 @@
-// e2e: 90 s, release, alone
+// e2e: release, alone
 /** The next manager delivers the notifications that were waiting when the active one lost power. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

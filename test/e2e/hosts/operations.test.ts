@@ -1,4 +1,4 @@
-// e2e: 360 s, release, alone
+// e2e: release, alone
 /** Three hosts are upgraded one by one under load, and then lose etcd twice (docs/operate/running-hosts.md). */
 import assert from 'node:assert/strict'
 import { chmodSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 50 s, if-time, alone
+// e2e: if-time, alone
 /** A region whose databases are in ordinary folders grows to three hosts. They stay on the first one. */
 import assert from 'node:assert/strict'
 import { mkdirSync, readdirSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 310 s, release, alone
+// e2e: release, alone
 /** A region on an etcd that its user runs, on a fourth machine. That loses its data in the end. */
 import assert from 'node:assert/strict'
 import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs'

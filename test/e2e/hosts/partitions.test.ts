@@ -1,4 +1,4 @@
-// e2e: 720 s, release, alone
+// e2e: release, alone
 /** Hosts that are cut off or suspended never lose a row, and never show an earlier state (docs/operate/several-hosts.md). */
 import assert from 'node:assert/strict'
 import { before, describe, it } from 'node:test'

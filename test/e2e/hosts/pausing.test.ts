@@ -1,4 +1,4 @@
-// e2e: 80 s, if-time, alone
+// e2e: if-time, alone
 /** A cluster pauses and resumes in a region with three hosts (docs/use/pausing.md). */
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it } from 'node:test'

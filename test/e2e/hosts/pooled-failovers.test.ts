@@ -1,4 +1,4 @@
-// e2e: 700 s, release, alone
+// e2e: release, alone
 /** Planned changes on three hosts, with clients in the pool of each. A fourth machine has the other region of a global cluster. */
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it, type TestContext } from 'node:test'

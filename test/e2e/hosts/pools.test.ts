@@ -1,4 +1,4 @@
-// e2e: 300 s, release, alone
+// e2e: release, alone
 /** DB proxies and write forwarding on three hosts, for their own clients and for a machine outside of the region. */
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it } from 'node:test'

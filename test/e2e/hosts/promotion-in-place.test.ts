@@ -1,4 +1,4 @@
-// e2e: 120 s, if-time, alone
+// e2e: if-time, alone
 /** A reader that is promoted in place waits for the previous writer's lease, and then holds one itself. */
 import assert from 'node:assert/strict'
 import { before, describe, it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: 350 s, release, alone
+// e2e: release, alone
 /** Three hosts are lost under load. One command brings the region back from S3 on a new host, and clients change nothing. */
 import assert from 'node:assert/strict'
 import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs'

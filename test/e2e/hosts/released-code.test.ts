@@ -1,4 +1,4 @@
-// e2e: 270 s, release, alone
+// e2e: release, alone
 /** Three hosts run the code of a release on its homes, and are upgraded under writes as `docs/upgrading.md` describes. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 240 s, release, alone
+// e2e: release, alone
 /** The home of 0.2.0 (`test/support/released-homes`) grows to three hosts, and survives the loss of the machine that it was on. */
 import assert from 'node:assert/strict'
 import { mkdtempDisposableSync } from 'node:fs'

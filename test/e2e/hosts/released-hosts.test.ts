@@ -1,4 +1,4 @@
-// e2e: 180 s, release, alone
+// e2e: release, alone
 /** The three hosts of each release must start with the current code, although their certificates have expired. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

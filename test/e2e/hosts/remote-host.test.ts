@@ -1,4 +1,4 @@
-// e2e: 30 s, always
+// e2e: always
 /** A host agent that is reached through its socket runs storage zones, an instance and the gateway as real processes. */
 import assert from 'node:assert/strict'
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'

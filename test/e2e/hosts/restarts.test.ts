@@ -1,4 +1,4 @@
-// e2e: 70 s, if-time, alone
+// e2e: if-time, alone
 /** A saved URL and the backups, while the writer's host stops, and starts without its variables. */
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 140 s, if-time, alone
+// e2e: if-time, alone
 /** A secondary cluster in a region of three hosts, whose primary is on a fourth machine. */
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it, type TestContext } from 'node:test'

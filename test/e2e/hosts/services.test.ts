@@ -1,4 +1,4 @@
-// e2e: 340 s, release, alone
+// e2e: release, alone
 /** Instances use buckets, functions, IAM and log groups from other hosts than the active manager's, also after that has moved. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

@@ -1,4 +1,4 @@
-// e2e: 190 s, release, alone
+// e2e: release, alone
 /** Changes that need all copies, or an end of all instances, while one of three hosts is off. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'

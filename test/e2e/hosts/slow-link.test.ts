@@ -1,4 +1,4 @@
-// e2e: 120 s, release, alone
+// e2e: release, alone
 /** A host that returns behind a slow link catches up, and counts for the loss of another host only then. */
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it, type TestContext } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: 50 s, if-time, alone
+// e2e: if-time, alone
 /** The copies of a volume follow the hosts of its region, while it is written. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: 65 s, always, alone
+// e2e: always, alone
 /** A region grows to three hosts, and loses one under load. The longer tests are in `hosts/`. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: 480 s, release
+// e2e: release
 /** No acknowledged commit is lost or doubled when the region, its agent, the target or the source is killed at any stage. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: 300 s, if-time
+// e2e: if-time
 /** Imports beside other operations, from files, when they are canceled, and in the console. */
 import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 300 s, release, alone
+// e2e: release, alone
 /** Imports without root, without volumes, and with several hosts. */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

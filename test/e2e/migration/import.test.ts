@@ -1,4 +1,4 @@
-// e2e: 30 s, always
+// e2e: always
 /** `borealis import` from the check to the cutover, under live writes. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'

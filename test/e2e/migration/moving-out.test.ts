@@ -1,4 +1,4 @@
-// e2e: 120 s, if-time
+// e2e: if-time
 /** Runs the commands of docs/use/moving-out.md, with plain servers as their targets. */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'

@@ -1,4 +1,4 @@
-// e2e: 100 s, if-time
+// e2e: if-time
 /** An imported MySQL server gives the results of its source, and the comparison names whatever differs. */
 import assert from 'node:assert/strict'
 import { describe, it, type TestContext } from 'node:test'

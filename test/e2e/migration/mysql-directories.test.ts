@@ -1,4 +1,4 @@
-// e2e: 100 s, if-time
+// e2e: if-time
 /** The temporary servers of MySQL's data directories. `physical-imports.test.ts` imports one into a region. */
 import assert from 'node:assert/strict'
 import { renameSync, writeFileSync } from 'node:fs'

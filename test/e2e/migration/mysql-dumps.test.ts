@@ -1,4 +1,4 @@
-// e2e: 80 s, if-time
+// e2e: if-time
 /** Loads real dumps into single instances. */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'

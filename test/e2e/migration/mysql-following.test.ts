@@ -1,4 +1,4 @@
-// e2e: 120 s, if-time
+// e2e: if-time
 /** MySQL's steps of a blue/green deployment, between two single instances. */
 import assert from 'node:assert/strict'
 import { utimes } from 'node:fs/promises'

@@ -1,4 +1,4 @@
-// e2e: 150 s, if-time
+// e2e: if-time
 /** MySQL's steps of an import, from real servers under load into single instances. */
 import assert from 'node:assert/strict'
 import { readFile } from 'node:fs/promises'

@@ -1,4 +1,4 @@
-// e2e: 100 s, if-time
+// e2e: if-time
 /** `borealis import` with physical backups of databases that have all the traps. */
 import assert from 'node:assert/strict'
 import { mkdirSync, readdirSync } from 'node:fs'

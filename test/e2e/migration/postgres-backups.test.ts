@@ -1,4 +1,4 @@
-// e2e: 60 s, if-time
+// e2e: if-time
 /** The temporary servers of PostgreSQL's physical backups. `physical-imports.test.ts` imports one into a region. */
 import assert from 'node:assert/strict'
 import { chownSync, existsSync, mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs'

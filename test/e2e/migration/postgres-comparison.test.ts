@@ -1,4 +1,4 @@
-// e2e: 40 s, if-time
+// e2e: if-time
 /** Imports of PostgreSQL that must not report success: the cluster would return other results, or allow more, than its source. */
 import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'

@@ -1,4 +1,4 @@
-// e2e: 20 s, always
+// e2e: always
 /** The copy of a running PostgreSQL, as its users see it afterwards. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

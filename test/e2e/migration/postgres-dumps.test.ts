@@ -1,4 +1,4 @@
-// e2e: 120 s, if-time
+// e2e: if-time
 /** PostgreSQL's dumps in all formats, from an old and a new `pg_dump`, and dumps that must be refused. */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 150 s, if-time
+// e2e: if-time
 /** Checks and copies of PostgreSQL sources: of each version without a superuser, with extensions, and with changes meanwhile. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'

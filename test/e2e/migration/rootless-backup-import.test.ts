@@ -1,4 +1,4 @@
-// e2e: 50 s, release
+// e2e: release
 /** An ordinary user imports a base backup. Its temporary server is isolated from within a user namespace. */
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 30 s, if-time
+// e2e: if-time
 /** The real `promtool` checks the files of `deploy/`. `test/e2e/hosts/monitoring.test.ts` uses them with a running region. */
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'

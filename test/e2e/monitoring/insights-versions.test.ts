@@ -1,4 +1,4 @@
-// e2e: 200 s, release
+// e2e: release
 /**
  * Performance Insights with every version of the engines: samples, statistics of statements, and for PostgreSQL the capture of
  * parameters, whose values must reach no file. It also fills a history to its real limit. It takes about three minutes:

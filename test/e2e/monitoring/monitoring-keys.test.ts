@@ -1,4 +1,4 @@
-// e2e: 70 s, if-time
+// e2e: if-time
 /** A serverless instance whose Performance Insights history and exported log have a KMS key of their own. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: 100 s, always
+// e2e: always
 /** Performance Insights and Enhanced Monitoring with real engines. Loads are sessions that wait for a lock, which costs nothing. */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 270 s, release
+// e2e: release
 /**
  * Recommendations for MySQL, and for PostgreSQL's statements without values or with outside effects. It takes about two minutes:
  *

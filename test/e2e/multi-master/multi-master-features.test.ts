@@ -1,4 +1,4 @@
-// e2e: 600 s, release, alone
+// e2e: release, alone
 /**
  * Uses the features of multi-master clusters in real regions. Each suite has its own.
  *

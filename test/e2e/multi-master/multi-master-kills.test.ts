@@ -1,4 +1,4 @@
-// e2e: 410 s, release, alone
+// e2e: release, alone
 /**
  * Runs transfers and list-append transactions on all writers of a multi-master cluster, changes the schema meanwhile, and kills or stops
  * members. After each round, all members must return by themselves; at the end, the history is checked.

@@ -1,4 +1,4 @@
-// e2e: 55 s, always
+// e2e: always
 /** A MySQL cluster with several writers. `test/e2e/multi-master/multi-master-kills.test.ts` and `test/e2e/multi-master/multi-master-features.test.ts` do more. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

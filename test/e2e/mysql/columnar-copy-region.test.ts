@@ -1,4 +1,4 @@
-// e2e: 70 s, if-time
+// e2e: if-time
 /** The columnar copies of a writer and a reader on a volume, in a region without root. */
 import assert from 'node:assert/strict'
 import { chmodSync, cpSync, readFileSync, symlinkSync } from 'node:fs'

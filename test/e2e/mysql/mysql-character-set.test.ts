@@ -1,4 +1,4 @@
-// e2e: 50 s, if-time
+// e2e: if-time
 /** The default character set on conda-forge's builds, whose own is utf8mb3. */
 import assert from 'node:assert/strict'
 import { rm } from 'node:fs/promises'

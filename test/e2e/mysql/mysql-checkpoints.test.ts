@@ -1,4 +1,4 @@
-// e2e: 10 s, always, alone
+// e2e: always, alone
 /** The plugin that shortens the interval of InnoDB's checkpoints, in a real server. */
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 590 s, release
+// e2e: release
 /**
  * Runs common clients, object-relational mappers and an application against a MySQL cluster. They are installed into a temporary folder.
  *

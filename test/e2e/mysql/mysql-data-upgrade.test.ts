@@ -1,4 +1,4 @@
-// e2e: 120 s, if-time
+// e2e: if-time
 /** The check and the conversion of MySQL's upgrades, on one server that is killed before each of them, as for a snapshot. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: 190 s, release
+// e2e: release
 /**
  * Opens arbitrary LSNs of a MySQL cluster's history, as `lsn-recovery.ts` does for PostgreSQL:
  *

@@ -1,4 +1,4 @@
-// e2e: 65 s, always
+// e2e: always
 /** MySQL keeps what it has acknowledged, whatever is killed, and recovers from any point of the volume log. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

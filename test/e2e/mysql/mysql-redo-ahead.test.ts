@@ -1,4 +1,4 @@
-// e2e: 15 s, always
+// e2e: always
 /** The pages that are read ahead of InnoDB's recovery, compared with those that a killed server had changed. */
 import assert from 'node:assert/strict'
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'

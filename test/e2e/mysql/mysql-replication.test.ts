@@ -1,4 +1,4 @@
-// e2e: 30 s, always
+// e2e: always
 /** A MySQL cluster replicates from a server outside, and a server outside follows a cluster. */
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'

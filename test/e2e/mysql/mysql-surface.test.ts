@@ -1,4 +1,4 @@
-// e2e: 110 s, always
+// e2e: always
 /** The tables and procedures of Aurora MySQL, as the master user sees them. */
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 220 s, if-time
+// e2e: if-time
 /** MySQL's major upgrades through the API and the commands. `mysql-data-upgrade.test.ts` has the details of the data. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: 50 s, if-time
+// e2e: if-time
 /**
  * `node --test test/e2e/mysql/mysql-volume-log.test.ts`: a MySQL reader without a writer, as in a secondary cluster, replicates from the binary log
  * files in its volume.

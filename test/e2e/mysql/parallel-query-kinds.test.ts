@@ -1,4 +1,4 @@
-// e2e: 150 s, release, alone
+// e2e: release, alone
 /** Parallel query on a secondary, on another host than the manager's, and without root and volumes. */
 import { chmodSync, cpSync, symlinkSync } from 'node:fs'
 import { basename, join } from 'node:path'

@@ -1,4 +1,4 @@
-// e2e: 70 s, if-time
+// e2e: if-time
 /** Parallel query in a region: on readers, through pools, in clones and after a failover. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

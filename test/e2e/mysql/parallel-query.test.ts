@@ -1,4 +1,4 @@
-// e2e: 20 s, always
+// e2e: always
 /**
  * Parallel query as clients see it, on one instance with the proxy and the copy. The long form of the random statements is
  * `--rounds 50 --statements 1000`, once more with `--version 8.0 --seed 51`.

@@ -1,4 +1,4 @@
-// e2e: 900 s, release, alone
+// e2e: release, alone
 /**
  * Builds the Debian package, and runs it under real systemd in a minimal Debian: in `systemd-nspawn`, and in an emulated machine,
  * which has cgroup v2 whatever this one has.

@@ -1,4 +1,4 @@
-// e2e: 30 s, if-time
+// e2e: if-time
 /** The commands on the earliest releases of Node that users have, from conda-forge. */
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'

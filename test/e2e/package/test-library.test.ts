@@ -1,4 +1,4 @@
-// e2e: 210 s, if-time
+// e2e: if-time
 /** The library with which other projects start clusters for their tests. */
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'

@@ -1,4 +1,4 @@
-// e2e: 90 s, if-time
+// e2e: if-time
 /** Logs, audit logs and Performance Insights name the clients of a proxy, also when those take turns on one connection. */
 import assert from 'node:assert/strict'
 import { connect } from 'node:net'

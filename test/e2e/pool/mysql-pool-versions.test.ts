@@ -1,4 +1,4 @@
-// e2e: 300 s, if-time
+// e2e: if-time
 /** The tests of `mysql-pool.test.ts` on conda-forge's servers, with more random sessions. */
 import { describe } from 'node:test'
 import { findCondaClient } from '../../../src/engine/packages/conda-forge.ts'

@@ -1,4 +1,4 @@
-// e2e: 55 s, always
+// e2e: always
 /** MySQL's sessions in a pool's process, in front of real servers. Long form: `[SEEDS [VERSION]]`. */
 import { describe } from 'node:test'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'

@@ -1,4 +1,4 @@
-// e2e: 8 s, always
+// e2e: always
 /** Which statements count as reads, with the catalog of a real server. `--version 8.0` selects another one than the default. */
 import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 60 s, if-time
+// e2e: if-time
 /** The SQL suite on a MySQL cluster. `--version` selects another engine version than the default. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

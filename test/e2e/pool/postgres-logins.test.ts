@@ -1,4 +1,4 @@
-// e2e: 25 s, always
+// e2e: always
 /** Logins to PostgreSQL through a pool: with secrets, with IAM tokens, and as at the server. Option: `--all-versions`. */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'

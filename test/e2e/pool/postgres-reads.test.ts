@@ -1,4 +1,4 @@
-// e2e: 15 s, always
+// e2e: always
 /** Which statements count as reads, with the catalogs of real servers. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: 25 s, always
+// e2e: always
 /** What PostgreSQL's clients see of a pool: isolation, pins, cancel requests, holds, crashes and limits. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'

@@ -1,4 +1,4 @@
-// e2e: 90 s, if-time
+// e2e: if-time
 /** `borealis proxy` and `--write-forwarding`. What a command reports must work as soon as it has returned. */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'

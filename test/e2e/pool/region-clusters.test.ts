@@ -1,4 +1,4 @@
-// e2e: 240 s, if-time
+// e2e: if-time
 /** The endpoints of write forwarding, and pools for each kind of cluster and region: pausing, cloned, volume-less, without root. */
 import assert from 'node:assert/strict'
 import { mkdirSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 120 s, if-time
+// e2e: if-time
 /** Logins through the DB proxies of a region: secrets and their rotation, the proxy's role, IAM tokens, TLS, logs and metrics. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

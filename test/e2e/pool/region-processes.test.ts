@@ -1,4 +1,4 @@
-// e2e: 40 s, always
+// e2e: always
 /** The process of a DB proxy: its user, and its life through crashes, an upgrade, a CA rotation and `down`. */
 import assert from 'node:assert/strict'
 import { Resolver } from 'node:dns/promises'

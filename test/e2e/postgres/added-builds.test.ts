@@ -1,4 +1,4 @@
-// e2e: 320 s, if-time
+// e2e: if-time
 /** `borealis engine add postgres`, in a home with engines of its own. */
 import assert from 'node:assert/strict'
 import { globSync, readdirSync, renameSync, rmSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 55 s, always
+// e2e: always
 /**
  * Aurora's functions, roles and settings in unmodified PostgreSQL.
  * BOREALIS_POSTGRES_VERSIONS=14,18 also tests other versions than 17.

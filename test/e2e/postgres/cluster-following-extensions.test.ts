@@ -1,4 +1,4 @@
-// e2e: 30 s, if-time
+// e2e: if-time
 /** Extensions keep users' data in tables that cannot be published, and bring functions that are not users' code. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

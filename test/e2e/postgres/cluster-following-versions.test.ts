@@ -1,4 +1,4 @@
-// e2e: 100 s, release
+// e2e: release
 /** A clone follows its original in the earlier versions. Up to 15, a superuser applies the changes. */
 import { INSTALLABLE_MAJORS } from '../../support/engines/postgres-instance.ts'
 import { describeClusterFollowing } from './cluster-following.ts'

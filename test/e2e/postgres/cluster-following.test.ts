@@ -1,4 +1,4 @@
-// e2e: 20 s, always
+// e2e: always
 /** A clone follows its original. The newest version applies changes as the tables' owners. */
 import { describeClusterFollowing } from './cluster-following.ts'
 

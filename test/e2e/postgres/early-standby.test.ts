@@ -1,4 +1,4 @@
-// e2e: 15 s, always
+// e2e: always
 /**
  * A standby must accept no client before it has replayed all WAL of its copy. This test copies a primary during its first
  * checkpoint after a promotion. Until this checkpoint ends, the control file says that the data is consistent at the promotion,

@@ -1,4 +1,4 @@
-// e2e: 15 s, always
+// e2e: always
 /** PostgreSQL's logs in all formats must be complete and contain no secrets. */
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'

@@ -1,4 +1,4 @@
-// e2e: 360 s, if-time
+// e2e: if-time
 /** Tests replication before and after a failover with every version of PostgreSQL. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-// e2e: 80 s, release
+// e2e: release
 /** An import follows later sources, into the other versions that can follow. */
 import { describeImportFollowing } from './import-following.ts'
 

@@ -1,4 +1,4 @@
-// e2e: 35 s, if-time
+// e2e: if-time
 /** An import follows the oldest source that it supports. */
 import { describeImportFollowing } from './import-following.ts'
 

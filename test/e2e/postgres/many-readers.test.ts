@@ -1,4 +1,4 @@
-// e2e: 150 s, if-time
+// e2e: if-time
 /**
  * A failover with many readers. There must be only one failover, all readers must keep their sessions and follow the new
  * writer, and no acknowledged row may be missing. `npm run bench -- failover --readers 1,15` measures the duration. The maximum

@@ -1,4 +1,4 @@
-// e2e: 10 s, always
+// e2e: always
 /** The master user owns the database that internal superuser sessions use, but must not gain privileges from that. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

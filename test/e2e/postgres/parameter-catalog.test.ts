@@ -1,4 +1,4 @@
-// e2e: 10 s, always
+// e2e: always
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { effectiveParameters, valueProblem } from '../../../src/cluster/parameters/parameter-values.ts'

@@ -1,4 +1,4 @@
-// e2e: 45 s, if-time
+// e2e: if-time
 /** Tests parallel workers and scheduled plan evolution in a cluster that fails over to a reader of a larger class. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-// e2e: 10 s, if-time
+// e2e: if-time
 /** Tests the engine's steps of plan evolution and of index trials. Trials change no data, so one server is both writer and clone. */
 
 import assert from 'node:assert/strict'

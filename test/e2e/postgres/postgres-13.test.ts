@@ -1,4 +1,4 @@
-// e2e: 120 s, if-time
+// e2e: if-time
 /** The life of a PostgreSQL 13 cluster, with everything that Borealis does differently in that version. */
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'

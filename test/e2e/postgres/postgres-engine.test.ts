@@ -1,4 +1,4 @@
-// e2e: 40 s, always
+// e2e: always
 /**
  * Creates, starts, stops, kills and replicates unmodified PostgreSQL on a local directory.
  * BOREALIS_POSTGRES_VERSIONS=14,18 also tests other versions than 17.

@@ -1,4 +1,4 @@
-// e2e: 100 s, always
+// e2e: always
 /** The master user can use languages, foreign data wrappers, routing and pglogical, but gets neither files nor a superuser's rights. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'

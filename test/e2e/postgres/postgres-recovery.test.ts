@@ -1,4 +1,4 @@
-// e2e: 180 s, if-time
+// e2e: if-time
 /**
  * Tests the recovery of PostgreSQL from a few LSNs and crashes. These programs test many:
  *

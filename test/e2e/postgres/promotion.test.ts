@@ -1,4 +1,4 @@
-// e2e: 55 s, always
+// e2e: always
 /**
  * Recovery after a crash ends with a promotion. It must keep all committed rows, even if the recovery itself is killed. Only a
  * recovery may start a new timeline.

@@ -1,4 +1,4 @@
-// e2e: 100 s, always
+// e2e: always
 /**
  * A writer and two readers on one volume, without a region. Tests what readers show and refuse, and how they recover when
  * processes are killed.

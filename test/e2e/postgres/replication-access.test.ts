@@ -1,4 +1,4 @@
-// e2e: 10 s, always
+// e2e: always
 /** Only readers of the same cluster may receive the WAL of a writer, which contains all of its data. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: 70 s, always
+// e2e: always
 /**
  * Copies of a subscriber leave its replication slots alone.
  * BOREALIS_POSTGRES_VERSIONS=14,18 also tests other versions than 17.

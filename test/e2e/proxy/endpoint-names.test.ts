@@ -1,4 +1,4 @@
-// e2e: 55 s, always
+// e2e: always
 /**
  * Clients can use endpoint names, which the hosts file, the region's DNS server or the client itself resolves, and verify them
  * with TLS.

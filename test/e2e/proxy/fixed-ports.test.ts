@@ -1,4 +1,4 @@
-// e2e: 105 s, release
+// e2e: release
 /** Fixed ports on a single host, with both engines and DSQL (docs/operate/load-balancers.md). */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

@@ -1,4 +1,4 @@
-// e2e: 15 s, always, alone
+// e2e: always, alone
 /**
  * The gateway process balances connections. It continues when the region restarts, PostgreSQL behaves the same through it, and
  * its overhead is small. The test prints all figures, but only checks processor time and memory, because the machine may be

@@ -1,4 +1,4 @@
-// e2e: 10 s, always
+// e2e: always
 /** The routing that a host arranges for clients on other machines, in a network namespace. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'

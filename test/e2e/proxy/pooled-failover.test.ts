@@ -1,4 +1,4 @@
-// e2e: 35 s, always
+// e2e: always
 /** A requested failover behind a DB proxy, and the sessions of the promoted reader. `pooled-restarts.test.ts` is the long form. */
 import { describe, it } from 'node:test'
 import { LedgerCluster } from '../../support/pool/ledger-cluster.ts'

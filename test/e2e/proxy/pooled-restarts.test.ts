@@ -1,4 +1,4 @@
-// e2e: 480 s, release, alone
+// e2e: release, alone
 /** What the clients of pools see when instances restart, on request or after a crash. */
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it, type TestContext } from 'node:test'

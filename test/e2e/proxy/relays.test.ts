@@ -1,4 +1,4 @@
-// e2e: 60 s, always
+// e2e: always
 /** Storage nodes, a driver and sessions across three hosts, with cuts and relays that end. */
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'

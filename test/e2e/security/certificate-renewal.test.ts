@@ -1,4 +1,4 @@
-// e2e: 50 s, if-time
+// e2e: if-time
 /** The clock of a running region jumps by 800 days, to shortly before the certificates of its instances would expire. */
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'

@@ -1,4 +1,4 @@
-// e2e: 400 s, release
+// e2e: release
 /** The features whose engines open connections, in a region whose only security group has no rules. */
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it } from 'node:test'

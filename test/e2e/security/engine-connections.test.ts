@@ -1,4 +1,4 @@
-// e2e: 12 s, always
+// e2e: always
 import { describe } from 'node:test'
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import type { RegionHome } from '../../support/region/region-home.ts'

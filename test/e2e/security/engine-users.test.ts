@@ -1,4 +1,4 @@
-// e2e: 30 s, always
+// e2e: always
 /**
  * If root starts the region, the engines of each cluster run as a separate user without access to other clusters. Homes of
  * earlier versions, where one user ran all engines, can still be opened.

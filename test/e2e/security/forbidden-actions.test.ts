@@ -1,4 +1,4 @@
-// e2e: 385 s, always
+// e2e: always
 /** Tries the tables of `test/e2e/security/forbidden` with one version of each engine, and with every version under `--all`. */
 import assert from 'node:assert/strict'
 import { chmodSync, existsSync, globSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'

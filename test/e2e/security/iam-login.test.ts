@@ -1,4 +1,4 @@
-// e2e: 50 s, always
+// e2e: always
 /** What only Debian's builds of PostgreSQL have: logins with tokens of IAM, and activity streams. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 35 s, always
+// e2e: always
 /** PostgreSQL sends tokens of IAM only to the region's login server, with each of the libraries for LDAP that Debian's builds have. */
 import assert from 'node:assert/strict'
 import { mkdirSync, writeFileSync } from 'node:fs'

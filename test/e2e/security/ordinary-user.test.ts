@@ -1,4 +1,4 @@
-// e2e: 155 s, always
+// e2e: always
 /** A region without root: instances mount in their own namespaces, and all processes run as the user that started the region. */
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, statSync, symlinkSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 140 s, if-time
+// e2e: if-time
 /** Rules that name a group, for instances and proxies, and their explanation by commands and the console. */
 import assert from 'node:assert/strict'
 import { DatabaseSync } from 'node:sqlite'

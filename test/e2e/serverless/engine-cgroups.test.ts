@@ -1,4 +1,4 @@
-// e2e: 10 s, always
+// e2e: always
 /** Limits an engine to its instance class with cgroups (version 2), if the machine permits it. */
 import assert from 'node:assert/strict'
 import { existsSync, mkdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 120 s, release, alone
+// e2e: release, alone
 /**
  * Scales a PostgreSQL server with its data in a folder. Without a region, that is light enough for the emulated machine of
  * `old-kernel.ts`, in which cgroups of version 2 can be mounted (docs/develop/how-it-is-tested.md#serverless-instances).

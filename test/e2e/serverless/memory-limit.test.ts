@@ -1,4 +1,4 @@
-// e2e: 20 s, always
+// e2e: always
 /** A region in a cgroup with a memory limit, as in a container. */
 import assert from 'node:assert/strict'
 import { mkdirSync, rmdirSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 140 s, release, alone
+// e2e: release, alone
 /**
  * Pauses a PostgreSQL and a MySQL cluster again and again, each time with a client that connects in the very moment of stopping.
  *

@@ -1,4 +1,4 @@
-// e2e: 100 s, always
+// e2e: always
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect } from 'node:net'

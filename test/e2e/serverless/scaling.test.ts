@@ -1,4 +1,4 @@
-// e2e: 310 s, release, alone
+// e2e: release, alone
 /**
  * Scales real engines with the kernel's cgroups, which takes minutes because capacity goes down slowly:
  *

@@ -1,4 +1,4 @@
-// e2e: 90 s, if-time
+// e2e: if-time
 /** A writer and a reader with storage leases, whose registry is in an etcd that is away for longer than the lease of a view. */
 import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 30 s, always
+// e2e: always
 /** Sends invalid input to nodes. They must return an error or close the connection, keep running, and change nothing. */
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it } from 'node:test'

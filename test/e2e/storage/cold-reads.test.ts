@@ -1,4 +1,4 @@
-// e2e: 15 s, always
+// e2e: always
 /** Real nodes answer reads of layers that are not in the page cache, without waiting for their disks one read at a time. */
 import assert from 'node:assert/strict'
 import { createHash } from 'node:crypto'

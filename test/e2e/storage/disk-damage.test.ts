@@ -1,4 +1,4 @@
-// e2e: 150 s, if-time
+// e2e: if-time
 /**
  * Damages files of one node. It must never return wrong bytes. It must repair the damage from its peers, or refuse to start
  * with a one-line message if it has lost state that peers cannot replace.

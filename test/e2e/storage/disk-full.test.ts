@@ -1,4 +1,4 @@
-// e2e: 120 s, if-time
+// e2e: if-time
 /**
  * Fills real disks. A node with a full disk reports it and refuses records, while the others continue. If too many disks are
  * full, writes wait, and continue when space is free.

@@ -1,4 +1,4 @@
-// e2e: 25 s, always, alone
+// e2e: always, alone
 /**
  * Injects faults into real nodes under a real engine. They end by themselves, and no acknowledged change may be lost or
  * wrong. Also tests faults that are requested with SQL.

@@ -1,4 +1,4 @@
-// e2e: 180 s, if-time
+// e2e: if-time
 /** Storage leases with real instances of both engines: a replaced writer answers nothing once the next one accepts writes. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

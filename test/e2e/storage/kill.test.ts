@@ -1,4 +1,4 @@
-// e2e: 35 s, always
+// e2e: always
 /**
  * Repeatedly kills and freezes writers and storage processes under load. No acknowledged mini-transaction may be lost or torn,
  * on any copy and at any LSN.

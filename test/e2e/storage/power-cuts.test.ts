@@ -1,4 +1,4 @@
-// e2e: 150 s, if-time
+// e2e: if-time
 /** `node test/e2e/storage/power-cuts/run-cuts.ts --cuts N` tests more power cuts. */
 import assert from 'node:assert/strict'
 import { rmSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 210 s, if-time
+// e2e: if-time
 /**
  * Fills the disk of a region. First tables must stop growing, and then writes wait. Reads and deletions continue, nothing is
  * restarted, and everything resumes when space is free.

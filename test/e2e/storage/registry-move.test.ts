@@ -1,4 +1,4 @@
-// e2e: 50 s, always
+// e2e: always
 /** The registry of a region moves to etcd and back, while its instances and zones keep running under load. */
 import assert from 'node:assert/strict'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 90 s, if-time
+// e2e: if-time
 /** Replaces nodes that were lost together with their disks. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: 35 s, always
+// e2e: always
 /** The loss of a zone, and of one more node: reads, writes and recovery. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

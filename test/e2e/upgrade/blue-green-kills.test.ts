@@ -1,4 +1,4 @@
-// e2e: 1200 s, release
+// e2e: release
 /** Kills the region, blue's writer or green's writer once in each stage of a deployment that lasts long enough to be seen. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

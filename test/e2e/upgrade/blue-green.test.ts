@@ -1,4 +1,4 @@
-// e2e: 300 s, if-time
+// e2e: if-time
 /** The life of a blue/green deployment through AWS's SDK, under writes that go directly and through a DB proxy. */
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it, type TestContext } from 'node:test'

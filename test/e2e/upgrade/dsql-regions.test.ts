@@ -1,4 +1,4 @@
-// e2e: 420 s, release, alone
+// e2e: release, alone
 /** Three regions of a release that replicated DSQL's journal with its own Raft are upgraded one by one, while clients write in both peers. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: 240 s, if-time
+// e2e: if-time
 /** `borealis cluster upgrade` for clusters with default parameters, under writes. */
 import assert from 'node:assert/strict'
 import { chmodSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: 30 s, always
+// e2e: always
 /** The DSQL cluster of each release must open with all its commits (`test/support/released-homes/dsql.ts`), and accept more. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

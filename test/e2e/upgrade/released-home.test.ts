@@ -1,4 +1,4 @@
-// e2e: 75 s, always
+// e2e: always
 /** A home of the first release (storage format 3) must open with all its content. */
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'

@@ -1,4 +1,4 @@
-// e2e: 120 s, always
+// e2e: always
 /** The imports, deployments, proxies and notifications that a release has begun must continue (`test/support/released-homes`). */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: 90 s, if-time
+// e2e: if-time
 /** `region restore` from the backup store of each release that saves its records (`test/support/released-homes`). */
 import assert from 'node:assert/strict'
 import { mkdtempDisposableSync } from 'node:fs'

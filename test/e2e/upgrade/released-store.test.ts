@@ -1,4 +1,4 @@
-// e2e: 105 s, always
+// e2e: always
 /**
  * The home and the backup store of each release must open with all their content (`test/support/released-homes`). Both were written at
  * other paths, so the store has moved together with its home.

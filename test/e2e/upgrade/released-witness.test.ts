@@ -1,4 +1,4 @@
-// e2e: 120 s, if-time, alone
+// e2e: if-time, alone
 /** The cross-region etcd of each release must open with its lease and its journal (`test/support/released-homes`). */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: 200 s, if-time
+// e2e: if-time
 /** An ordinary user's application knows nothing but the URL of `borealis cluster url`, and keeps writing. */
 import assert from 'node:assert/strict'
 import { existsSync, symlinkSync } from 'node:fs'

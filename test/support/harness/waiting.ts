@@ -35,10 +35,13 @@ export async function until<T>(
   }
 }
 
+/** All tests of a process have the same seed, so that one command repeats them. */
+const CLOCK_SEED = Date.now() % 0x7fff_ffff
+
 /** Returns and prints the seed of a random test, from the environment if it is set, otherwise from the clock. */
 export function printedSeed(name: string): number {
   const given = Number(process.env.BOREALIS_SEED)
-  const seed = Number.isSafeInteger(given) && given > 0 ? given : Date.now() % 0x7fff_ffff
+  const seed = Number.isSafeInteger(given) && given > 0 ? given : CLOCK_SEED
   console.log(`${name}: BOREALIS_SEED=${seed}`)
   return seed
 }
