@@ -1,8 +1,9 @@
 /** Blue/green deployments: time until an upgraded green is available, and the pause of writes in a switchover */
+
 import { parseArgs } from 'node:util'
 import { isSwitching } from '../src/jobs/blue-green/deployment-stages.ts'
-import { DeployedCluster, UPGRADES } from '../test/support/blue-green/deployed-cluster.ts'
-import { ReconnectingLedger } from '../test/support/blue-green/reconnecting-ledger.ts'
+import { Ledger } from '../test/robustness/ledger.ts'
+import { DeployedCluster, ORDERS, UPGRADES } from '../test/support/blue-green/deployed-cluster.ts'
 import { pause } from '../test/support/harness/waiting.ts'
 import { POOLED_ENGINES } from '../test/support/pool/pooled-cluster.ts'
 import { DRIVERS, type Driver } from '../test/support/pool/pooled-drivers.ts'
@@ -55,18 +56,18 @@ async function measure(driver: Driver, mib: number, copies: number, log: Log): P
   await shop.createProxy()
   await fill(shop, mib, log)
   let logins = 0
-  using direct = new ReconnectingLedger(() => shop.direct())
-  using proxied = new ReconnectingLedger(() => {
+  using direct = new Ledger(() => shop.direct(), ORDERS).run()
+  using proxied = new Ledger(() => {
     logins++
     return shop.proxied()
-  })
+  }, ORDERS).run()
   await shop.deploy({ TargetEngineVersion: to, TargetDBClusterParameterGroupName: await shop.createGroup('to') })
   const available = await timeUntil(shop, 'AVAILABLE', log)
   for (const ledger of [direct, proxied]) ledger.longestGapMs = 0
   const { id } = await shop.deployment()
   await shop.cluster.rds.switchoverBlueGreenDeployment({ BlueGreenDeploymentIdentifier: id, SwitchoverTimeout: 3600 })
   const switched = await timeUntil(shop, 'SWITCHOVER_COMPLETED', log)
-  for (const ledger of [direct, proxied]) await ledger.check(() => shop.direct())
+  for (const ledger of [direct, proxied]) await shop.checkOrders(ledger)
   const pauses = [direct, proxied].map(({ longestGapMs }) => Math.round(longestGapMs))
   log(`writes paused for ${pauses[0]} ms, and for ${pauses[1]} ms through the proxy`)
   return { name: `${driver.engine} ${from} to ${to}`, values: [available, switched, ...pauses, logins - 1] }

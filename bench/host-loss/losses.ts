@@ -1,7 +1,7 @@
 /** Powers off the writer's host under the load of the ledger test, and takes it back. */
 import type { RegionStatus } from '../../src/region/status/region-status.ts'
 import { pause, until } from '../../test/support/harness/waiting.ts'
-import { HostsLedger } from '../../test/support/hosts/hosts-ledger.ts'
+import { startLedger } from '../../test/support/hosts/hosts-ledger.ts'
 import { type HostsRegion, isComplete, type RegionHost } from '../../test/support/hosts/hosts-region.ts'
 import { createHosts, type EngineName, processesOn, startRegion } from '../hosts/three-hosts.ts'
 import { prepareFirstCommit } from './first-commit.ts'
@@ -44,7 +44,7 @@ async function placeManager(region: HostsRegion, place: ManagerPlace): Promise<R
 export async function* loseHosts(engine: EngineName): AsyncGenerator<Loss> {
   await using region = await createHosts(MEMORY_MIB)
   await startRegion(region, engine, 1)
-  const ledger = await HostsLedger.start(region.host(1))
+  const ledger = await startLedger(region.host(1))
   try {
     ledger.runOn(...region.others(region.host(1)))
     const firstCommit = await prepareFirstCommit(region.hosts)

@@ -6,7 +6,7 @@ import { type E2eFile, parseDeclaration } from './declaration.ts'
 import { type Checkout, planE2e } from './e2e-plan.ts'
 import { parseSelection } from './selection.ts'
 
-const FILES: readonly E2eFile[] = Object.entries({
+const FILES: readonly E2eFile[] = Object.entries<[seconds: number, declaration: string, passed?: string]>({
   'api/shared-1': [40, 'always', '2027-01-02T10:00Z'],
   'api/shared-2': [40, 'always'],
   'api/short': [10, 'always', '2027-01-02T09:00Z'],
@@ -21,7 +21,7 @@ const FILES: readonly E2eFile[] = Object.entries({
     path,
     area: areaOf(path),
     seconds,
-    pass: time && { time },
+    pass: time === undefined ? undefined : { time, commit: 'a' },
     ...(parseDeclaration(`// e2e: ${text}\n`) ?? assert.fail(text)),
   }
 })

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { after, afterEach, before, describe, it } from 'node:test'
 import { homeAt } from '../../../src/host/home/home.ts'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
-import { BackupLedger } from '../../support/hosts/backup-ledger.ts'
+import { type BackedUpCluster, backedUpCluster } from '../../support/hosts/hosts-ledger.ts'
 import { HostsRegion, type RegionHost, skewedClock } from '../../support/hosts/hosts-region.ts'
 import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
 import { eventually } from '../../support/hosts/outside-machine.ts'
@@ -20,8 +20,8 @@ describe('a region that was restored elsewhere', {
 }, () => {
   let store: string
   let region: HostsRegion
-  let demo: BackupLedger
-  let multi: BackupLedger
+  let demo: BackedUpCluster
+  let multi: BackedUpCluster
 
   const restoreOn = (host: RegionHost): Promise<string> => {
     const keyFile = homeAt(region.host(1).home.root).rootKey
@@ -36,23 +36,23 @@ describe('a region that was restored elsewhere', {
     const old = region.host(1)
     await old.up('--copies', '1', '--readers', '0')
     await old.borealis('proxy', 'create', 'demo')
-    demo = await BackupLedger.create(old, 'demo')
-    demo.start(old)
+    demo = await backedUpCluster(old, 'demo')
+    demo.ledger.runOn(old)
     await old.borealis('cluster', 'create', 'multi', '--engine', 'mysql', '--writers', '2')
-    multi = await BackupLedger.create(old, 'multi')
-    multi.start(old)
+    multi = await backedUpCluster(old, 'multi')
+    multi.ledger.runOn(old)
     await old.borealis('cluster', 'branch', 'demo', 'copy')
     await old.borealis('snapshot', 'create', 'demo', 'monday')
     await old.borealis('cluster', 'stop', 'copy')
     await Promise.all([demo, multi].map((each) => each.untilBackedUp(old, 0)))
     await old.statusWhen('all have a backup', ({ clusters }) => clusters.every(({ backup }) => backup?.latest != null))
-    await Promise.all([demo.stop(), multi.stop()])
+    await Promise.all([demo.ledger.stop(), multi.ledger.stop()])
   })
   afterEach((t) => {
     if (!t.passed) console.log(region.logs())
   })
   after(async () => {
-    await Promise.all([demo?.stop(), multi?.stop()])
+    await Promise.all([demo?.ledger.stop(), multi?.ledger.stop()])
     await region?.[Symbol.asyncDispose]()
     rmSync(store, { recursive: true, force: true })
   })
@@ -77,7 +77,7 @@ describe('a region that was restored elsewhere', {
 
   it('cannot change the backups when it returns, nor after a restart', async () => {
     const [old, next] = [region.host(1), region.host(2)]
-    demo.start(next)
+    demo.ledger.runOn(next)
     old.machine.thaw()
     await eventually('a write of the old region', () =>
       demo.sessions.query(old, 'INSERT INTO hosts.ledger VALUES (1000000)'),
@@ -99,7 +99,7 @@ describe('a region that was restored elsewhere', {
   it('does not disturb the restore of its successor', async () => {
     const [next, last] = [region.host(2), region.host(3)]
     await demo.untilBackedUp(next, SKEW_MS)
-    await demo.stop()
+    await demo.ledger.stop()
     await next.machine.powerOff()
     const output = await restoreOn(last)
     console.log(output)

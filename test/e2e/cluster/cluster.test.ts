@@ -3,6 +3,7 @@
  * A region with a cluster with readers under constant load. Checks which instance is the writer after each kind of failure,
  * where endpoints lead, that a crash of the region interrupts nothing, and that no acknowledged row is missing at the end.
  */
+
 import assert from 'node:assert/strict'
 import { readFileSync, readlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -11,11 +12,11 @@ import { CreateDBClusterEndpointCommand, DeleteDBClusterEndpointCommand, RDSClie
 import pg from 'pg'
 import { homeAt } from '../../../src/host/home/home.ts'
 import type { InstanceStatus, RegionStatus } from '../../../src/region/status/region-status.ts'
+import type { Ledger } from '../../robustness/ledger.ts'
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { someOf, TESTS_ALL } from '../../support/harness/cases.ts'
 import { pause, until } from '../../support/harness/waiting.ts'
-import { checkInserts, createLedger } from '../../support/load/ledger-inserts.ts'
-import { SteadyInserts } from '../../support/load/steady-inserts.ts'
+import { createLedger } from '../../support/load/demo-ledger.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
 import { LARGE_PAGES_SETTING, largePagesKib, smallPagesKib, whyNoLargePages } from './large-pages.ts'
 
@@ -23,8 +24,6 @@ const skip = whyNoMount() ?? false
 
 /** The time limit on a busy machine. */
 const SETTLED_MS_MAX = 120_000
-/** The rows of the load have higher numbers than all others. */
-const FIRST_ROW = 1_000_000
 
 /** The content of the file in which the region records its processes. */
 interface Listed {
@@ -33,15 +32,15 @@ interface Listed {
 
 describe('a cluster with readers', { skip }, () => {
   let home: RegionHome
-  let load: SteadyInserts
+  let load: Ledger
   let password: string
 
   before(async () => {
     home = await RegionHome.make(['--memory-mib', '128', '--readers', '2'])
     await home.up()
-    await createLedger(home)
+    load = await createLedger(home)
     password = (await home.borealis('cluster', 'password', 'demo')).output.trim()
-    load = new SteadyInserts(home, FIRST_ROW)
+    load.run()
   })
   after(async () => {
     await load?.stop()
@@ -71,7 +70,7 @@ describe('a cluster with readers', { skip }, () => {
       throw error
     })
     assert.equal(status.instances.filter(({ role }) => role === 'writer').length, 1)
-    await load.progress()
+    await load.commits()
     return status
   }
 
@@ -121,7 +120,7 @@ describe('a cluster with readers', { skip }, () => {
     const tookMs = performance.now() - startedMs
     const { pid } = await home.writer()
     if (!running.includes(pid) && home.processes('--spare').includes(pid ?? 0)) taken++
-    await load.progress()
+    await load.commits()
     console.log(`${what}: new writer after ${Math.round(tookMs)} ms; no insert for ${Math.round(load.longestGapMs)} ms`)
     await settled()
     const now = await instance(old.name)
@@ -486,8 +485,8 @@ describe('a cluster with readers', { skip }, () => {
 
   it('has all acknowledged rows, and all copies are the same', async () => {
     await load.stop()
-    console.log(`${load.acknowledged.length} rows`)
-    await checkInserts(home, load.acknowledged)
+    console.log(`${load.acknowledged.size} rows`)
+    await load.check()
     const { status, output } = await home.borealis('volume', 'check', 'demo')
     assert.equal(status, 0, output)
   })

@@ -3,6 +3,7 @@
  * Replaces and kills the processes of an instance. Clients must only notice a pause when the file server is replaced under
  * the running engine. After any kill, all acknowledged rows must exist, and no process may remain.
  */
+
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync, realpathSync } from 'node:fs'
 import { type FileHandle, mkdir, open, rm } from 'node:fs/promises'
@@ -13,10 +14,11 @@ import { homeAt } from '../../../src/host/home/home.ts'
 import { ask } from '../../../src/region/commands/control-socket.ts'
 import type { InstanceStatus } from '../../../src/region/status/region-status.ts'
 import { signal } from '../../../src/system/process/processes.ts'
+import type { Ledger } from '../../robustness/ledger.ts'
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { TESTS_ALL } from '../../support/harness/cases.ts'
 import { pause, printedSeed, until } from '../../support/harness/waiting.ts'
-import { checkInserts, createLedger, Inserts } from '../../support/load/ledger-inserts.ts'
+import { createLedger } from '../../support/load/demo-ledger.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
 import { findPlainText, temporaryFilesWith } from '../../support/security/plain-text.ts'
 
@@ -59,12 +61,16 @@ const serversOf = ({ pid }: InstanceStatus): number[] =>
 
 describe('the file server of an instance', { skip }, () => {
   let home: RegionHome
-  const acknowledged: number[] = []
+  let ledger: Ledger
+  const startInserts = (clients: number): void => {
+    ledger.errors.length = 0
+    ledger.run(clients)
+  }
 
   before(async () => {
     home = await RegionHome.make(['--memory-mib', '128'])
     await home.up()
-    await createLedger(home)
+    ledger = await createLedger(home, { endsAtError: true })
   })
   after(async () => {
     await home?.[Symbol.asyncDispose]()
@@ -118,10 +124,9 @@ describe('the file server of an instance', { skip }, () => {
     }
   }
 
-  async function stopped(inserts: Inserts): Promise<void> {
-    await inserts.stop()
-    acknowledged.push(...inserts.acknowledged)
-    await checkInserts(home, acknowledged)
+  async function stopped(): Promise<void> {
+    await ledger.stop()
+    await ledger.check()
   }
 
   /** Opens a file in the instance's file system and deletes its name. */
@@ -134,19 +139,20 @@ describe('the file server of an instance', { skip }, () => {
 
   it('can be replaced repeatedly under load, without a failed statement', async () => {
     const first = await home.writer()
-    const inserts = await Inserts.start(home, 4)
+    startInserts(4)
     const pauses: number[] = []
     for (let round = 0; round < 5; round++) {
-      await inserts.progress(100)
+      await ledger.commits(100)
       pauses.push(await patchWhenStorageAnswers())
     }
-    await inserts.progress(100)
-    const { failures, slowestMs } = inserts
-    await stopped(inserts)
+    await ledger.commits(100)
+    await stopped()
     const last = await home.writer()
-    console.log(`pauses: ${pauses.map(Math.ceil).join(', ')} ms; slowest insert: ${Math.round(slowestMs)} ms`)
-    assert.equal(failures, 0)
-    assert.equal(slowestMs < PAUSE_MS_MAX, true)
+    console.log(
+      `pauses: ${pauses.map(Math.ceil).join(', ')} ms; longest pause of commits: ${Math.round(ledger.longestGapMs)} ms`,
+    )
+    assert.deepEqual(ledger.errors, [])
+    assert.equal(ledger.longestGapMs < PAUSE_MS_MAX, true)
     assert.deepEqual([last.pid, last.enginePid, last.state], [first.pid, first.enginePid, 'available'])
     assert.notEqual(last.serverPid, first.serverPid)
     assert.deepEqual(serversOf(last), [last.serverPid])
@@ -242,7 +248,7 @@ describe('the file server of an instance', { skip }, () => {
         const { clusters, instances } = await home.status()
         return instances[0]?.state === 'replacing' && clusters[0]?.storage === 'waiting'
       })
-      const inserting = client.query('INSERT INTO ledger VALUES (-1)')
+      const inserting = ledger.record(undefined, (id) => client.query(`INSERT INTO ledger VALUES (${id})`))
       await pause(500)
       assert.equal(done, undefined)
       for (const pid of frozen) kill(pid, 'SIGCONT')
@@ -250,10 +256,9 @@ describe('the file server of an instance', { skip }, () => {
     } finally {
       for (const pid of frozen) kill(pid, 'SIGCONT')
     }
-    acknowledged.push(-1)
     await client.end()
     assert.equal((await home.writer()).state, 'available')
-    await checkInserts(home, acknowledged)
+    await ledger.check()
   })
 
   it('is not replaced if the storage does not respond first', async () => {
@@ -261,7 +266,7 @@ describe('the file server of an instance', { skip }, () => {
     const client = await home.connect()
     const frozen = [await home.zonePid('a'), await home.zonePid('c')]
     for (const pid of frozen) kill(pid, 'SIGSTOP')
-    const inserting = client.query('INSERT INTO ledger VALUES (-2)')
+    const inserting = ledger.record(undefined, (id) => client.query(`INSERT INTO ledger VALUES (${id})`))
     try {
       await until('the storage is waiting', async () => (await home.status()).clusters[0]?.storage === 'waiting')
       await assert.rejects(patch(), { message: /continues with the old code: the storage quorum does not respond/ })
@@ -269,32 +274,31 @@ describe('the file server of an instance', { skip }, () => {
       for (const pid of frozen) kill(pid, 'SIGCONT')
     }
     await inserting
-    acknowledged.push(-2)
     await client.end()
     assert.equal((await home.writer()).serverPid, serverPid)
   })
 
   it('ends the engine when it is killed, and both restart', async () => {
-    const inserts = await Inserts.start(home, 4)
-    await inserts.progress(100)
+    startInserts(4)
+    await ledger.commits(100)
     const { pid, serverPid, enginePid } = await home.writer()
     kill(serverPid)
     const startedMs = performance.now()
-    await until('all connections have ended', () => inserts.failures === 4)
+    await until('all connections have ended', () => ledger.errors.length === 4)
     const noticedMs = performance.now()
     const next = await available(pid)
     console.log(
       `clients noticed after ${Math.round(noticedMs - startedMs)} ms, available after ${Math.round(performance.now() - startedMs)} ms`,
     )
-    await stopped(inserts)
+    await stopped()
     assert.deepEqual([isAlive(pid), isAlive(enginePid), home.mounts], [false, false, MOUNTS])
     assert.deepEqual(serversOf(next), [next.serverPid])
   })
 
   it('ends with the engine when its supervisor is killed, even if it is frozen itself', async () => {
     for (const isStopped of [false, true]) {
-      const inserts = await Inserts.start(home, 2)
-      await inserts.progress(20)
+      startInserts(2)
+      await ledger.commits(20)
       const { pid, serverPid, enginePid } = await home.writer()
       if (isStopped) kill(serverPid, 'SIGSTOP')
       kill(pid)
@@ -302,15 +306,15 @@ describe('the file server of an instance', { skip }, () => {
       assert.deepEqual([pid, serverPid, enginePid].map(isAlive), [false, false, false])
       assert.equal(home.mounts, MOUNTS)
       assert.deepEqual(serversOf(next), [next.serverPid])
-      await stopped(inserts)
+      await stopped()
     }
   })
 
   it('can be killed together with other processes at any time of a replacement', async () => {
     const random = new Random(seed)
     for (let round = 0; round < (TESTS_ALL ? 6 : 2); round++) {
-      const inserts = await Inserts.start(home, 3)
-      await inserts.progress(20)
+      startInserts(3)
+      await ledger.commits(20)
       const writer = await home.writer()
       const patching = patch().catch(() => undefined)
       await pause(random.between(0, 900))
@@ -328,10 +332,10 @@ describe('the file server of an instance', { skip }, () => {
       const killed = victims.map(({ name }) => name).join(', ')
       // Killing only an old server that has finished, or a waiting successor, does not end connections.
       if (/supervisorPid|enginePid/.test(killed))
-        await until(`connections have ended after killing ${killed}`, () => inserts.failures === 3, 60_000)
-      else await inserts.progress(20)
+        await until(`connections have ended after killing ${killed}`, () => ledger.errors.length === 3, 60_000)
+      else await ledger.commits(20)
       await answers()
-      await stopped(inserts)
+      await stopped()
       assert.equal(home.mounts, MOUNTS)
     }
     const writer = await home.writer()
@@ -356,7 +360,7 @@ describe('the file server of an instance', { skip }, () => {
     await client.end().catch(() => {})
     assert.deepEqual([home.processes(), home.mounts], [[], 0])
     await home.up()
-    await checkInserts(home, acknowledged)
+    await ledger.check()
     await home.down()
     assert.deepEqual([home.processes(), home.mounts], [[], 0])
   })

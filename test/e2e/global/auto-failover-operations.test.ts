@@ -62,7 +62,7 @@ describe('a global cluster with a witness', () => {
     assert.match(await succeeds(primary.home, 'status'), /primary lease/)
     regions.heal()
     const healedAtMs = Date.now()
-    await world.loadOn().progress(1)
+    await world.loadOn().commits(1)
     context.diagnostic(`writes after ${Date.now() - healedAtMs} ms`)
     await world.assertIntact()
     const { name, run } = await primary.home.writer(primary.cluster)

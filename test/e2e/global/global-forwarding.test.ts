@@ -6,9 +6,9 @@ import { loginToken } from '../../support/api/login-token.ts'
 import { PairedRegions, WEST } from '../../support/global/paired-regions.ts'
 import { until } from '../../support/harness/waiting.ts'
 import { LedgerCluster } from '../../support/pool/ledger-cluster.ts'
+import { PooledClients } from '../../support/pool/pooled-clients.ts'
 import { PooledCluster, WAIT_MS_MAX } from '../../support/pool/pooled-cluster.ts'
 import { DRIVERS, suiteOptions } from '../../support/pool/pooled-drivers.ts'
-import { PooledLedger } from '../../support/pool/pooled-ledger.ts'
 
 const SAMPLES = 20
 const IAM_USER = {
@@ -90,7 +90,7 @@ for (const driver of DRIVERS)
     })
 
     it('gives no error in failovers of the primary', async (t) => {
-      using ledger = new PooledLedger(driver)
+      using ledger = new PooledClients(driver)
       for (const level of ['session', 'global'])
         await ledger.add(level, () => west.forwarding('west-1', level), 'statements', 'transactions')
       for (let i = 0; i < 2; i++) t.diagnostic(await ledger.across(() => east.failOver()))
@@ -112,7 +112,7 @@ for (const driver of DRIVERS)
 
     it('changes direction in a switchover, which is only a pause for readers behind a proxy', async (t) => {
       await east.createProxy()
-      using ledger = new PooledLedger(driver)
+      using ledger = new PooledClients(driver)
       await ledger.add('proxy', () => east.proxied('read-only'), 'reads', 'reads')
       t.diagnostic(
         await ledger.across(() => east.cluster.borealis('global', 'switchover', 'world').then(() => east.settled())),

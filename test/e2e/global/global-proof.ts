@@ -47,13 +47,13 @@ export function describeGlobalProof(engine: TestEngine, copies = 6): void {
         await using load = database.load(database.primary)
         for (const afterMs of KILL_AFTER_MS)
           for (const victim of ['primary', 'secondary'] as const) {
-            await load.progress()
+            await load.commits()
             await database.beginSwitchover()
             await pause(afterMs)
             await killAndStart(database[victim])
             await database.untilPromoted(database.secondary)
             database.swapRoles()
-            await load.progress()
+            await load.commits()
             await database.assertComplete(load)
           }
       }))

@@ -39,7 +39,7 @@ for (const { engine, from, to, obstacle, skip } of UPGRADES)
       const { primary, secondary } = database
       await database.untilConnected()
       await using load = database.load(secondary, 1)
-      await load.progress()
+      await load.commits()
       const { GlobalCluster: accepted } = await secondary.home.api((rds) =>
         rds.modifyGlobalCluster({ GlobalClusterIdentifier: GLOBAL, EngineVersion: to, AllowMajorVersionUpgrade: true }),
       )
@@ -55,7 +55,7 @@ for (const { engine, from, to, obstacle, skip } of UPGRADES)
         assert.equal(cluster?.DBClusterParameterGroup, `default.${engine.name}${version}`)
         assert.equal((await database.describe(side)).EngineVersion, cluster?.EngineVersion)
       }
-      await load.progress()
+      await load.commits()
       for (const side of [primary, secondary]) {
         await database.untilHas(side, [...load.acknowledged.keys()])
         const [server] = await database.ask(() => database.connectTo(side), 'SELECT version() AS version')

@@ -97,9 +97,9 @@ async function failOverWithinRegion(): Promise<void> {
   const earlier = await readerOf(secondary)
   const load = database.load(primary)
   try {
-    await load.progress()
+    await load.commits()
     await succeeds(primary.home, 'failover', primary.cluster)
-    await load.progress()
+    await load.commits()
   } finally {
     await load[Symbol.asyncDispose]()
   }

@@ -9,7 +9,7 @@ import { RDS } from '@aws-sdk/client-rds'
 import { homeAt } from '../../../src/host/home/home.ts'
 import { S3_CREDENTIALS, S3_REGION, S3Server } from '../../support/fakes/s3-server.ts'
 import { pause, until } from '../../support/harness/waiting.ts'
-import { HostsLedger } from '../../support/hosts/hosts-ledger.ts'
+import { startLedger } from '../../support/hosts/hosts-ledger.ts'
 import { HostsRegion, type RegionHost, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
 import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
 import { apiOf, offer } from '../../support/hosts/outside-machine.ts'
@@ -51,7 +51,7 @@ it('all hosts check the backup store, and verify backups after a takeover', {
   const configure = (host: RegionHost, changes = {}) => Object.assign(host.home.environment, settings, changes)
   for (const host of region.hosts) configure(host)
   await first.up()
-  const ledger = await HostsLedger.start(first)
+  const ledger = await startLedger(first)
   try {
     const token = await first.borealis('host', 'invite', '--address', first.machine.address)
     const before = readdirSync(second.home.root)

@@ -6,9 +6,9 @@ import { DeployedCluster } from '../../support/blue-green/deployed-cluster.ts'
 import { HostsRegion } from '../../support/hosts/hosts-region.ts'
 import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
 import { apiOf } from '../../support/hosts/outside-machine.ts'
+import { PooledClients } from '../../support/pool/pooled-clients.ts'
 import { PooledCluster } from '../../support/pool/pooled-cluster.ts'
 import { DRIVERS, suiteOptions } from '../../support/pool/pooled-drivers.ts'
-import { PooledLedger } from '../../support/pool/pooled-ledger.ts'
 
 const problem = await hostsProblem()
 
@@ -29,7 +29,7 @@ for (const driver of DRIVERS)
     await shop.failOver()
     const { machine } = await shop.instance('writer')
 
-    using pooled = new PooledLedger(driver)
+    using pooled = new PooledClients(driver)
     await shop.load(pooled)
     t.diagnostic(await pooled.across(() => shop.switchOver()))
     assert.notEqual((await shop.instance('writer')).machine, machine)
@@ -37,5 +37,5 @@ for (const driver of DRIVERS)
     await host.borealis('blue-green', 'delete', 'shop', '--delete-green')
     await shop.assertClean('shop')
     await shop.check(pooled)
-    await direct.check(() => shop.direct())
+    await shop.checkOrders(direct)
   })

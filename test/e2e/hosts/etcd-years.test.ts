@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, afterEach, before, describe, it } from 'node:test'
 import { until } from '../../support/harness/waiting.ts'
-import { HostsLedger } from '../../support/hosts/hosts-ledger.ts'
+import { type HostsLedger, startLedger } from '../../support/hosts/hosts-ledger.ts'
 import { HostsRegion, isComplete, type RegionHost, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
 import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
 import { debianEtcdProgram } from '../../support/region/etcd-cluster.ts'
@@ -52,7 +52,7 @@ describe('etcd over the years', { skip: await hostsProblem() }, () => {
     members = [region.host(1), region.host(2), region.host(3)]
     for (const host of region.hosts) provide(host, await debianEtcdProgram('bookworm'))
     await members[0].up()
-    ledger = await HostsLedger.start(members[0])
+    ledger = await startLedger(members[0])
     await region.grow(members.slice(1))
     ledger.runOn(...members.slice(1))
   })

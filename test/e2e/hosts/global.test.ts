@@ -3,12 +3,16 @@
  * A global cluster whose primary is in a region of three hosts, and whose secondary is on a fourth machine. Clients of its writer
  * endpoint are there, and on a fifth machine outside both regions.
  */
+
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { describe, it } from 'node:test'
+import { engineNamed } from '../../../src/engine/engines.ts'
 import { findCondaClient } from '../../../src/engine/packages/conda-forge.ts'
-import { LedgerLoad } from '../../support/global/global-database.ts'
-import { pause, until } from '../../support/harness/waiting.ts'
+import { Ledger } from '../../robustness/ledger.ts'
+import { engineHome } from '../../support/engines/postgres-instance.ts'
+import { insertEntry } from '../../support/global/global-database.ts'
+import { until } from '../../support/harness/waiting.ts'
 import { type RegionHost, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
 import { hostsProblem, LoadedHosts } from '../../support/hosts/loaded-hosts.ts'
 import { eventually, resolveOn, useDnsServers } from '../../support/hosts/outside-machine.ts'
@@ -41,6 +45,9 @@ for (const { engine, version, useSchema, problem } of ENGINES)
       await useDnsServers(outside(), servers)
       // Hosts rely on their hosts files: no DNS server listens at these addresses.
       for (const host of hosts.region.others(outside())) await useDnsServers(host, [host.machine.address])
+      // The hosts cannot reach a package source.
+      const { programs, versions } = engineNamed(engine)
+      await programs.install(engineHome, versions.select(version).name)
       await first.up('--no-demo')
       await first.borealis('cluster', 'create', 'demo', '--engine', engine, '--engine-version', version)
     })
@@ -56,24 +63,21 @@ for (const { engine, version, useSchema, problem } of ENGINES)
 
     /** Writes through the global writer endpoint. */
     const loadFrom = (client: RegionHost) =>
-      new LedgerLoad(async () => {
-        const route = await routeOf(client, endpoint.name).catch(() => {
-          throw Object.assign(new Error(`on ${client.machine.name}`), { code: 'ENOTFOUND' })
-        })
-        const session = await route.open(client)
-        await session.query(useSchema)
-        return {
-          query: (sql) =>
-            pause(PAUSE_MS)
-              .then(() => session.query(sql))
-              .then(() => []),
-          destroy: session.close,
-        }
-      }, 1)
+      new Ledger(
+        async () => {
+          const route = await routeOf(client, endpoint.name).catch(() => {
+            throw Object.assign(new Error(`on ${client.machine.name}`), { code: 'ENOTFOUND' })
+          })
+          const session = await route.connect(client)
+          await session.query(useSchema)
+          return session
+        },
+        { insert: insertEntry, pauseMs: PAUSE_MS },
+      ).run()
 
     /** Waits for more commits, and until the outside machine sees them all at the reader endpoint of a host's region. */
-    async function untilShipped(to: RegionHost, ...loads: readonly LedgerLoad[]): Promise<void> {
-      await Promise.all(loads.map((load) => load.progress()))
+    async function untilShipped(to: RegionHost, ...loads: readonly Ledger[]): Promise<void> {
+      await Promise.all(loads.map((load) => load.commits()))
       const acknowledged = new Set(loads.flatMap((load) => [...load.acknowledged.keys()]))
       await eventually('all rows arrive', async () => {
         const { endpoints } = await to.home.status()
@@ -149,7 +153,7 @@ for (const { engine, version, useSchema, problem } of ENGINES)
 
     it('leads clients to the other region when all hosts are lost', async () => {
       await using load = loadFrom(outside())
-      await load.progress()
+      await load.commits()
       await hosts.ledger.stop()
       await Promise.all(hosts.members.map(({ machine }) => machine.powerOff()))
       await west().borealis('global', 'failover', 'world', '--allow-data-loss')

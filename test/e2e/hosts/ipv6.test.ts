@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
 import { it } from 'node:test'
-import { HostsLedger } from '../../support/hosts/hosts-ledger.ts'
+import { type HostsLedger, startLedger } from '../../support/hosts/hosts-ledger.ts'
 import { HostsRegion } from '../../support/hosts/hosts-region.ts'
 import { hostsProblem, writerOf } from '../../support/hosts/loaded-hosts.ts'
 
@@ -15,7 +15,7 @@ it('three hosts with IPv6 addresses serve clients, and survive the loss of one',
   let ledger: HostsLedger | undefined
   try {
     await first.up()
-    ledger = await HostsLedger.start(first)
+    ledger = await startLedger(first)
     const token = await first.borealis('host', 'invite', '--address', 'FD66:0::A:1')
     const { address } = second.machine
     await second.borealis('host', 'join', token, '--address', address, '--listen', `[${address}]:5432`)

@@ -1,11 +1,14 @@
 // e2e: release, alone
 /** `host recover` with MySQL and DSQL, on a survivor that ran until the end and was stopped cleanly. */
+
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it } from 'node:test'
+import { sessionOf } from '../../robustness/ledger.ts'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
+import { pause } from '../../support/harness/waiting.ts'
+import { announcedMs, createLedger, type HostsLedger } from '../../support/hosts/hosts-ledger.ts'
 import { HostsRegion, type RegionHost } from '../../support/hosts/hosts-region.ts'
 import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
-import { announcedMs, type Query, TimedLedger } from '../../support/hosts/timed-ledger.ts'
 import { WriterSessions } from '../../support/hosts/writer-sessions.ts'
 
 describe('the last host of three with MySQL and DSQL', {
@@ -13,16 +16,14 @@ describe('the last host of three with MySQL and DSQL', {
 }, () => {
   let region: HostsRegion
   let sessions: WriterSessions
-  const ledgers = new Map<string, TimedLedger>()
+  const ledgers = new Map<string, HostsLedger>()
 
-  const queryOn =
-    (host: RegionHost, cluster: string): Query =>
-    async (statement) => {
-      if (cluster === 'demo') return sessions.query(host, statement)
+  const connectToDsql = async (host: RegionHost) =>
+    sessionOf(async (statement) => {
       const rows = await host.borealis('dsql', 'psql', 'shop', '-Atqc', statement)
-      return rows.split('\n').flatMap((row) => (row === '' ? [] : Number(row)))
-    }
-  const eachLedger = (work: (ledger: TimedLedger) => unknown) => Promise.all([...ledgers.values()].map(work))
+      return rows.split('\n').flatMap((id) => (id === '' ? [] : { id }))
+    })
+  const eachLedger = (work: (ledger: HostsLedger) => unknown) => Promise.all([...ledgers.values()].map(work))
 
   before(async () => {
     region = await HostsRegion.create(3)
@@ -36,7 +37,8 @@ describe('the last host of three with MySQL and DSQL', {
       first.borealis('dsql', 'create', 'shop'),
     ])
     sessions = await WriterSessions.of(first, { connectMsMax: 3000, answerMsMax: 5000 })
-    for (const name of ['demo', 'shop']) ledgers.set(name, await TimedLedger.create(queryOn(first, name)))
+    ledgers.set('demo', await createLedger(sessions.connect, first))
+    ledgers.set('shop', await createLedger(connectToDsql, first))
   })
   afterEach((context) => {
     if (!context.passed) console.log(region.logs())
@@ -48,8 +50,13 @@ describe('the last host of three with MySQL and DSQL', {
 
   it('keeps all rows from before the announced times, and accepts new ones', async (test) => {
     const last = region.host(2)
-    await eachLedger((ledger) => ledger.start())
-    await eachLedger((ledger) => ledger.progress(2000))
+    await eachLedger((ledger) => ledger.runOn(region.host(1)))
+    await eachLedger((ledger) =>
+      ledger
+        .commits(1)
+        .then(() => pause(2000))
+        .then(() => ledger.commits(1)),
+    )
     const lostMs = Date.now()
     await Promise.all(region.others(last).map(({ machine }) => machine.powerOff()))
     await eachLedger((ledger) => ledger.stop())
@@ -59,11 +66,11 @@ describe('the last host of three with MySQL and DSQL', {
     for (const [name, ledger] of ledgers) {
       const timeMs = announcedMs(output, name)
       assert(lostMs - timeMs < 20_000, `${name} is ${lostMs - timeMs} ms too early`)
-      test.diagnostic(`${name} has lost ${await ledger.checkRecovered(queryOn(last, name), timeMs)} rows`)
-      ledger.start()
+      test.diagnostic(`${name} has lost ${await ledger.check(last, { completeUntilMs: timeMs })} rows`)
+      ledger.runOn(last)
     }
-    await eachLedger((ledger) => ledger.progress())
+    await eachLedger((ledger) => ledger.commits(2))
     await eachLedger((ledger) => ledger.stop())
-    await eachLedger((ledger) => ledger.check())
+    await eachLedger((ledger) => ledger.check(last))
   })
 })

@@ -1,15 +1,16 @@
 // e2e: release, alone
 /** Two of three hosts are lost for good, after the third has fallen behind. The region continues there, and grows again. */
+
 import assert from 'node:assert/strict'
 import { existsSync, globSync, mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, afterEach, before, describe, it } from 'node:test'
 import { RDS } from '@aws-sdk/client-rds'
-import { until } from '../../support/harness/waiting.ts'
+import { pause, until } from '../../support/harness/waiting.ts'
+import { announcedMs, createLedger, type HostsLedger } from '../../support/hosts/hosts-ledger.ts'
 import { HostsRegion, isComplete, type RegionHost, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
 import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
 import { apiOf } from '../../support/hosts/outside-machine.ts'
-import { announcedMs, type Query, TimedLedger } from '../../support/hosts/timed-ledger.ts'
 import { WriterSessions } from '../../support/hosts/writer-sessions.ts'
 
 const CLUSTERS = ['demo', 'early'] as const
@@ -24,14 +25,9 @@ describe('the last host of three', { skip: await hostsProblem() }, () => {
   let behindSinceMs = 0
   let output = ''
   let hasFailed = false
-  const ledgers = new Map<string, TimedLedger>()
-  const sessions = new Map<string, WriterSessions>()
+  const ledgers = new Map<string, HostsLedger>()
 
-  const queryOn =
-    (host: RegionHost, cluster: string): Query =>
-    (statement) =>
-      sessions.get(cluster)!.query(host, statement)
-  const eachLedger = (work: (ledger: TimedLedger) => unknown) => Promise.all([...ledgers.values()].map(work))
+  const eachLedger = (work: (ledger: HostsLedger) => unknown) => Promise.all([...ledgers.values()].map(work))
   const recover = (...args: string[]) => last.borealis('host', 'recover', '--memory-mib', '256', ...args)
   const bases = (): string[] => globSync('archives/*/*/base-*', { cwd: store })
   /** Each step needs the ones before. */
@@ -51,8 +47,8 @@ describe('the last host of three', { skip: await hostsProblem() }, () => {
     await first.borealis('cluster', 'create', 'demo', '--zone', 'a')
     await first.borealis('cluster', 'branch', 'demo', 'early')
     for (const name of CLUSTERS) {
-      sessions.set(name, await WriterSessions.of(first, { connectMsMax: 3000, answerMsMax: 5000 }, name))
-      ledgers.set(name, await TimedLedger.create(queryOn(first, name)))
+      const { connect } = await WriterSessions.of(first, { connectMsMax: 3000, answerMsMax: 5000 }, name)
+      ledgers.set(name, await createLedger(connect, first))
     }
     await until('both clusters have a base backup', () => bases().length >= 2, SETTLE_MS_MAX)
   })
@@ -69,11 +65,21 @@ describe('the last host of three', { skip: await hostsProblem() }, () => {
   step('falls behind while the others commit, and is not recovered while they respond', async () => {
     await assert.rejects(recover(...OFF), /this host is running/)
     const { storageNodes } = await last.statusWhen('the region is complete', isComplete)
-    await eachLedger((ledger) => ledger.start())
-    await eachLedger((ledger) => ledger.progress(2000))
+    await eachLedger((ledger) => ledger.runOn(region.host(1)))
+    await eachLedger((ledger) =>
+      ledger
+        .commits(1)
+        .then(() => pause(2000))
+        .then(() => ledger.commits(1)),
+    )
     behindSinceMs = Date.now()
     process.kill(storageNodes.find(({ machine }) => machine === 'host-3')!.pid!, 'SIGSTOP')
-    await eachLedger((ledger) => ledger.progress(2000))
+    await eachLedger((ledger) =>
+      ledger
+        .commits(1)
+        .then(() => pause(2000))
+        .then(() => ledger.commits(1)),
+    )
     await eachLedger((ledger) => ledger.stop())
     // The pin of this clone tells host-3, through etcd, that its copy of demo is behind.
     await region.host(1).borealis('cluster', 'branch', 'demo', 'late')
@@ -112,10 +118,10 @@ describe('the last host of three', { skip: await hostsProblem() }, () => {
     for (const [name, ledger] of ledgers) {
       const timeMs = announcedMs(output, name)
       assert(behindSinceMs - timeMs < ANNOUNCED_EARLY_MS_MAX, `${name} is ${behindSinceMs - timeMs} ms too early`)
-      assert((await ledger.checkRecovered(queryOn(last, name), timeMs)) > 0, 'the host was behind')
-      ledger.start()
+      assert((await ledger.check(last, { completeUntilMs: timeMs })) > 0, 'the host was behind')
+      ledger.runOn(last)
     }
-    await eachLedger((ledger) => ledger.progress())
+    await eachLedger((ledger) => ledger.commits(2))
     await eachLedger((ledger) => ledger.stop())
   })
 
@@ -129,16 +135,16 @@ describe('the last host of three', { skip: await hostsProblem() }, () => {
   step('grows to three hosts with six copies, and backs up again', async () => {
     const token = await last.borealis('host', 'invite')
     for (const number of [4, 5]) await region.host(number).join(token)
-    await eachLedger((ledger) => ledger.start())
+    await eachLedger((ledger) => ledger.runOn(last))
     const { machines, clusters, storageNodes } = await last.statusWhen('the region is complete', isComplete)
     assert.deepEqual(
       machines.map(({ name, manager }) => [name, manager !== null]),
       ['host-3', 'host-4', 'host-5'].map((name) => [name, true]),
     )
     assert.deepEqual([clusters.map(({ name }) => name), storageNodes.length], [CLUSTERS, 6])
-    await eachLedger((ledger) => ledger.progress())
+    await eachLedger((ledger) => ledger.commits(2))
     await eachLedger((ledger) => ledger.stop())
-    await eachLedger((ledger) => ledger.check())
+    await eachLedger((ledger) => ledger.check(last))
     for (const name of CLUSTERS) await last.borealis('volume', 'check', name)
     const isNew = (path: string): boolean => Number(path.split('-').at(-1)) > behindSinceMs + ANNOUNCED_EARLY_MS_MAX
     const volumesBackedUp = () =>

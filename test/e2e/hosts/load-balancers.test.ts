@@ -13,7 +13,7 @@ import {
   documentedConfiguration,
   installBalancer,
 } from '../../support/hosts/balancer-programs.ts'
-import { HostsLedger } from '../../support/hosts/hosts-ledger.ts'
+import { type HostsLedger, startLedger } from '../../support/hosts/hosts-ledger.ts'
 import { HostsRegion, type RegionHost } from '../../support/hosts/hosts-region.ts'
 import { hostsProblem, writerOf } from '../../support/hosts/loaded-hosts.ts'
 import { WriterSessions } from '../../support/hosts/writer-sessions.ts'
@@ -100,7 +100,7 @@ describe('load balancers in front of three hosts', { skip }, () => {
     await until('the first host has the virtual address', () => hasVirtual(first), WAIT_MS_MAX)
     for (const host of [second, third]) start('keepalived', host)
     assert.deepEqual(await ask(virtual(), CLIENT), [4])
-    ledger = await HostsLedger.through(haproxy(5440), outside)
+    ledger = await startLedger(outside, haproxy(5440))
   })
 
   it('lose no acknowledged row with the host of the writer and of the virtual address', async (t) => {

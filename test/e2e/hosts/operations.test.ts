@@ -8,7 +8,7 @@ import { after, afterEach, before, describe, it } from 'node:test'
 import type { RegionStatus } from '../../../src/region/status/region-status.ts'
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { until } from '../../support/harness/waiting.ts'
-import { HostsLedger } from '../../support/hosts/hosts-ledger.ts'
+import { type HostsLedger, startLedger } from '../../support/hosts/hosts-ledger.ts'
 import { HostsRegion, isComplete, type RegionHost, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
 import { networkProblem } from '../../support/hosts/network.ts'
 
@@ -73,7 +73,7 @@ describe('running three hosts', { skip: whyNoMount() ?? (await networkProblem())
     region = await HostsRegion.create(3)
     const [first, second, third] = [region.host(1), region.host(2), region.host(3)]
     await first.up('--readers', '1')
-    ledger = await HostsLedger.start(first)
+    ledger = await startLedger(first)
     const token = await first.borealis('host', 'invite', '--address', first.machine.address)
     await first.borealis('host', 'backup', file('alone'))
     await second.borealis('host', 'join', token, '--address', second.machine.address, '--no-start')

@@ -9,7 +9,7 @@ import { ETCD_ENVIRONMENT } from '../../../src/host/etcd/etcd-program.ts'
 import { etcdClientUrl, etcdPeerUrl } from '../../../src/host/peers/machine.ts'
 import { peerFiles, writeCredentials } from '../../../src/host/peers/membership.ts'
 import { until } from '../../support/harness/waiting.ts'
-import { HostsLedger } from '../../support/hosts/hosts-ledger.ts'
+import { type HostsLedger, startLedger } from '../../support/hosts/hosts-ledger.ts'
 import { HostsRegion, isComplete, type RegionHost, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
 import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
 import { credentialsOf, machineAt } from '../../support/hosts/machines.ts'
@@ -58,7 +58,7 @@ describe("a region on the user's own etcd", { skip: await hostsProblem() }, () =
         BOREALIS_ETCD_AUTHORITY: files.authorityCertificate,
       })
     await first.up()
-    ledger = await HostsLedger.start(first)
+    ledger = await startLedger(first)
   })
   afterEach((context) => {
     if (!context.passed) console.log(region.logs())

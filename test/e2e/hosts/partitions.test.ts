@@ -46,13 +46,13 @@ for (const engine of ['postgres', 'mysql']) {
       lost.machine.freeze()
       await hosts.region.network.cut(lost.machine)
       await Promise.all([hosts.survives(lost), pause(FROZEN_MS)])
-      const wokenMs = performance.now()
+      const wokenMs = Date.now()
       lost.machine.thaw()
       await hosts.region.network.heal()
       await hosts.complete()
       const stale = hosts.ledger.staleReads.splice(0)
       assert.deepEqual(
-        stale.filter(({ machine, atMs }) => machine !== lost.machine.name || atMs - wokenMs > AWAKE_MS_MAX),
+        stale.filter(({ client, atMs }) => client !== lost.machine.name || atMs - wokenMs > AWAKE_MS_MAX),
         [],
       )
       await hosts.recovers()

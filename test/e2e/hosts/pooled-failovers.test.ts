@@ -6,9 +6,9 @@ import { HostsRegion, isComplete, type RegionHost } from '../../support/hosts/ho
 import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
 import { apiOf } from '../../support/hosts/outside-machine.ts'
 import { LedgerCluster } from '../../support/pool/ledger-cluster.ts'
+import { PooledClients } from '../../support/pool/pooled-clients.ts'
 import { PooledCluster } from '../../support/pool/pooled-cluster.ts'
 import { DRIVERS, suiteOptions } from '../../support/pool/pooled-drivers.ts'
-import { PooledLedger } from '../../support/pool/pooled-ledger.ts'
 
 const FAILOVERS = 20
 const problem = await hostsProblem()
@@ -38,7 +38,7 @@ for (const driver of DRIVERS)
     after(() => region[Symbol.asyncDispose]())
 
     it(`give no error in ${FAILOVERS} failovers`, async (t) => {
-      using ledger = new PooledLedger(driver)
+      using ledger = new PooledClients(driver)
       for (const host of members) await (await shopAt(host)).load(ledger)
       for (let i = 0; i < FAILOVERS; i++) t.diagnostic(await ledger.across(() => shop.failOver()))
       await shop.check(ledger)
@@ -58,7 +58,7 @@ for (const driver of DRIVERS)
     for (const role of ['writer', 'reader'] as const)
       it(`give no error when the host of the ${role} is stopped`, async (t) => {
         const stopped = region.host((await shop.instance(role)).machine)
-        using ledger = new PooledLedger(driver)
+        using ledger = new PooledClients(driver)
         for (const host of members) if (host !== stopped) await (await shopAt(host)).load(ledger)
         t.diagnostic(await ledger.across(() => restart(stopped)))
         await shop.check(ledger)
@@ -75,7 +75,7 @@ for (const driver of DRIVERS)
       await shop.settled()
       await east.borealis('cluster', 'modify', 'shop', '--write-forwarding')
       const forwardsFromAll = async (): Promise<void> => {
-        using ledger = new PooledLedger(driver)
+        using ledger = new PooledClients(driver)
         for (const host of members) {
           const local = await shopAt(host)
           await ledger.add(host.machine.name, () => local.forwarding('shop-1'), 'transactions')

@@ -14,7 +14,7 @@ import type { Signing } from '../../support/api/signed-request.ts'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
 import { S3_CREDENTIALS, S3_REGION, S3Server } from '../../support/fakes/s3-server.ts'
 import { until } from '../../support/harness/waiting.ts'
-import { BackupLedger } from '../../support/hosts/backup-ledger.ts'
+import { type BackedUpCluster, backedUpCluster } from '../../support/hosts/hosts-ledger.ts'
 import { HostsRegion, type RegionHost, SETTLE_MS_MAX, skewedClock } from '../../support/hosts/hosts-region.ts'
 import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
 import { apiOf, authorityFile, eventually, offer } from '../../support/hosts/outside-machine.ts'
@@ -46,7 +46,7 @@ describe('a region of three hosts that is lost', {
   let restore: string[]
   let user: Signing['credentials']
   let ciphertext: Uint8Array | undefined
-  const ledgers: BackupLedger[] = []
+  const ledgers: BackedUpCluster[] = []
 
   async function createResources(): Promise<void> {
     const api = await apiOf(first)
@@ -87,8 +87,8 @@ describe('a region of three hosts that is lost', {
     await createResources()
     await region.grow([region.host(2), region.host(3)])
     await first.borealis('cluster', 'create', 'shop', '--engine', 'mysql')
-    for (const name of ['demo', 'shop']) ledgers.push(await BackupLedger.create(first, name))
-    for (const ledger of ledgers) ledger.start(first)
+    for (const name of ['demo', 'shop']) ledgers.push(await backedUpCluster(first, name))
+    for (const { ledger } of ledgers) ledger.runOn(first)
     await first.borealis('snapshot', 'create', 'demo', 'monday')
     const keyFile = join(fresh.home.root, 'saved-root.key')
     copyFileSync(homeAt(first.home.root).rootKey, keyFile)
@@ -98,7 +98,7 @@ describe('a region of three hosts that is lost', {
     if (!t.passed) console.log(region.logs())
   })
   after(async () => {
-    await Promise.all(ledgers.map((each) => each.stop()))
+    await Promise.all(ledgers.map((each) => each.ledger.stop()))
     await region?.[Symbol.asyncDispose]()
     await s3?.[Symbol.asyncDispose]()
   })
@@ -121,7 +121,7 @@ describe('a region of three hosts that is lost', {
     const authority = readFileSync(authorityFile(first), 'utf8')
     const lostMs = Date.now()
     await Promise.all(region.others(fresh, region.host(5)).map(({ machine }) => machine.powerOff()))
-    const stopped = Promise.all(ledgers.map((each) => each.stop()))
+    const stopped = Promise.all(ledgers.map((each) => each.ledger.stop()))
 
     let failure: unknown
     const interrupted = fresh.borealis(...restore).catch((error: unknown) => (failure = error))
@@ -154,14 +154,14 @@ describe('a region of three hosts that is lost', {
   })
 
   it('accepts writes, and continues its backups', async () => {
-    for (const ledger of ledgers) ledger.start(fresh)
+    for (const { ledger } of ledgers) ledger.runOn(fresh)
     await Promise.all(ledgers.map((each) => each.untilBackedUp(fresh, NEW_HOST_SKEW_MS)))
     assert.equal((await fresh.home.status()).snapshotsProblem, null)
   })
 
   it('admits a new host, which resolves the old names', async () => {
     const joining = region.host(5)
-    await Promise.all(ledgers.map((each) => each.stop()))
+    await Promise.all(ledgers.map((each) => each.ledger.stop()))
     fresh.home.environment.BOREALIS_BACKUP_STORE = store
     await joining.join(await fresh.borealis('host', 'invite', '--address', fresh.machine.address))
     for (const { sessions } of ledgers)

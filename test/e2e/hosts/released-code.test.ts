@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { it } from 'node:test'
 import type { RegionStatus } from '../../../src/region/status/region-status.ts'
 import { until } from '../../support/harness/waiting.ts'
-import { HostsLedger } from '../../support/hosts/hosts-ledger.ts'
+import { type HostsLedger, startLedger } from '../../support/hosts/hosts-ledger.ts'
 import { isComplete, type RegionHost, SETTLE_MS_MAX, THIS_CHECKOUT } from '../../support/hosts/hosts-region.ts'
 import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
 import { unpack } from '../../support/released-homes/archive.ts'
@@ -71,7 +71,7 @@ it(`a rolling upgrade from ${RELEASE} loses no row of PostgreSQL or DSQL`, { ski
     await first.borealis('dsql', 'create', 'orders')
     await dsql(first, '1', 'CREATE TABLE IF NOT EXISTS entries (id int PRIMARY KEY, amount numeric, note text)')
     await checkDsql(first)
-    ledger = await HostsLedger.start(first, 'shop')
+    ledger = await startLedger(first, 'shop')
     ledger.runOn(...region.others(first))
     await first.borealis('host', 'backup', join(first.home.root, 'etcd.gz'))
 

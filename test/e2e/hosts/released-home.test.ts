@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { it } from 'node:test'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
-import { HostsLedger } from '../../support/hosts/hosts-ledger.ts'
+import { startLedger } from '../../support/hosts/hosts-ledger.ts'
 import { HostsRegion, isComplete } from '../../support/hosts/hosts-region.ts'
 import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
 import { SMALL_LOG, unpack } from '../../support/released-homes/archive.ts'
@@ -20,7 +20,7 @@ it('a released home with one copy, both engines and no readers grows to three ho
   unpack('home-and-store', '0.2.0', { borealis: first.home.root, backups: store.path })
   for (const { home } of region.hosts) home.environment.BOREALIS_BACKUP_STORE = store.path
   await first.up('--no-demo', ...SMALL_LOG)
-  const ledgers = [await HostsLedger.start(first, 'shop'), await HostsLedger.start(first, 'my')]
+  const ledgers = [await startLedger(first, 'shop'), await startLedger(first, 'my')]
   try {
     const token = await first.borealis('host', 'invite', '--address', first.machine.address)
     assert.match(await second.join(token), /keeps one copy/)

@@ -2,7 +2,7 @@
 /** The three hosts of each release must start with the current code, although their certificates have expired. */
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
-import { HostsLedger } from '../../support/hosts/hosts-ledger.ts'
+import { type HostsLedger, startLedger } from '../../support/hosts/hosts-ledger.ts'
 import { isComplete } from '../../support/hosts/hosts-region.ts'
 import { hostsProblem, writerOf } from '../../support/hosts/loaded-hosts.ts'
 import { releasesOf, unpack } from '../../support/released-homes/archive.ts'
@@ -21,7 +21,7 @@ for (const release of releasesOf('three-hosts'))
       assert.deepEqual([status.machines.length, status.instances.length, status.storageNodes.length], [3, 2, 6])
       const lost = region.host(writerOf(status, 'shop').machine)
       const [survivor = assert.fail()] = region.others(lost)
-      ledger = await HostsLedger.start(survivor, 'shop')
+      ledger = await startLedger(survivor, 'shop')
       await survivor.borealis('volume', 'check', 'shop')
 
       await lost.machine.powerOff()

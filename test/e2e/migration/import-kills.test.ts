@@ -4,7 +4,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { isAlive } from '../../../src/system/process/processes.ts'
 import { until } from '../../support/harness/waiting.ts'
-import { ENGINES, LedgerSource } from '../../support/migration/ledger-source.ts'
+import { ENGINES, ImportSource } from '../../support/migration/import-source.ts'
 import { RegionImport } from '../../support/migration/region-import.ts'
 import { crash } from '../../support/region/region-crashes.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
@@ -27,7 +27,7 @@ const KILLS: Readonly<Record<string, (shop: RegionImport) => Promise<unknown>>> 
   agent: async ({ home }) => process.kill((await home.status()).agentPid ?? assert.fail(), 'SIGKILL'),
 }
 
-async function withImport(source: LedgerSource, body: (shop: RegionImport) => Promise<void>): Promise<void> {
+async function withImport(source: ImportSource, body: (shop: RegionImport) => Promise<void>): Promise<void> {
   await using home = await RegionHome.make(['--no-demo', '--copies', '1', '--memory-mib', '256'])
   await home.up()
   const shop = new RegionImport(home, source, 'demo')
@@ -41,7 +41,7 @@ async function withImport(source: LedgerSource, body: (shop: RegionImport) => Pr
 
 for (const engine of ENGINES) {
   it(`${engine}: an interrupted copy begins again`, async () => {
-    await using source = await LedgerSource.start(engine)
+    await using source = await ImportSource.start(engine)
     await withImport(source, async (shop) => {
       for (const [i, kill] of Object.values(KILLS).entries()) {
         await shop.copiesSlowly(i + 1)
@@ -54,7 +54,7 @@ for (const engine of ENGINES) {
   })
 
   it(`${engine}: following and the cutover survive`, async () => {
-    await using source = await LedgerSource.start(engine)
+    await using source = await ImportSource.start(engine)
     await withImport(source, async (shop) => {
       await KILLS.region?.(shop)
       for (const [victim, kill] of Object.entries(KILLS)) {

@@ -10,7 +10,7 @@ import { childrenOf } from '../../../src/system/process/processes.ts'
 import { chromiumProblem, launchChromium } from '../../support/console/chromium.ts'
 import { ConsoleTab } from '../../support/console/console-tab.ts'
 import { succeeds } from '../../support/global/paired-regions.ts'
-import { ENGINES, LedgerSource, queryTarget } from '../../support/migration/ledger-source.ts'
+import { ENGINES, ImportSource, queryTarget } from '../../support/migration/import-source.ts'
 import { RegionImport } from '../../support/migration/region-import.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
 import { unpackBundle } from '../../support/region/support-bundle.ts'
@@ -30,10 +30,10 @@ const skip = await chromiumProblem()
 for (const engine of ENGINES)
   describe(engine, () => {
     let home: RegionHome
-    let source: LedgerSource
+    let source: ImportSource
     before(async () => {
       home = await RegionHome.make(['--no-demo', '--copies', '1', '--memory-mib', '256'])
-      source = await LedgerSource.start(engine)
+      source = await ImportSource.start(engine)
       await home.up()
     })
     after(() => Promise.all([home, source].map((each) => each?.[Symbol.asyncDispose]())))

@@ -12,7 +12,7 @@ import { spliceTcp } from '../../../src/ipc/splice.ts'
 import { engineHome } from '../../support/engines/postgres-instance.ts'
 import { HostsRegion } from '../../support/hosts/hosts-region.ts'
 import { networkProblem } from '../../support/hosts/network.ts'
-import { ENGINES, LedgerSource, type Query, queryTarget } from '../../support/migration/ledger-source.ts'
+import { ENGINES, ImportSource, type Query, queryTarget } from '../../support/migration/import-source.ts'
 import { RegionImport } from '../../support/migration/region-import.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
 import { OrdinaryUser } from '../../support/security/ordinary-user.ts'
@@ -23,7 +23,7 @@ const SOURCE_PORT = 7654
 async function importBoth(home: RegionHome): Promise<void> {
   await home.up()
   for (const engine of ENGINES) {
-    await using source = await LedgerSource.start(engine)
+    await using source = await ImportSource.start(engine)
     const shop = new RegionImport(home, source, engine)
     await source.write()
     await shop.run(source.url())
@@ -54,7 +54,7 @@ it('imports with several hosts, and loses the one with manager and writer', {
   skip: await networkProblem(),
 }, async () => {
   await using region = await HostsRegion.create(3)
-  await using source = await LedgerSource.start('postgres')
+  await using source = await ImportSource.start('postgres')
   const [first, second] = [region.host(1), region.host(2)]
   await first.up('--no-demo')
   await first.borealis('failure-detection', 'shared')

@@ -2,7 +2,7 @@
 /** `borealis import` from the check to the cutover, under live writes. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { LedgerSource } from '../../support/migration/ledger-source.ts'
+import { ImportSource } from '../../support/migration/import-source.ts'
 import { RegionImport } from '../../support/migration/region-import.ts'
 import type { RegionHome } from '../../support/region/region-home.ts'
 import { withSharedRegion } from '../../support/region/shared-region.ts'
@@ -15,7 +15,7 @@ describe('borealis import', () => {
   })
 
   it('checks a server, follows it, and opens the cluster once the source is idle', async () => {
-    await using source = await LedgerSource.start('postgres')
+    await using source = await ImportSource.start('postgres')
     const shop = new RegionImport(home, source, 'imported')
     await source.server.query('CREATE TABLE keyless (id int)')
     assert.match(await shop.run(source.url(), [], 1), /problem: .*keyless.*\n {2}remedy: [\s\S]*nothing was changed/)

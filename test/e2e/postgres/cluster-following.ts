@@ -1,4 +1,5 @@
 /** The engine's steps of a blue/green deployment, between two instances. Each test continues where the last one has ended. */
+
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { readdir, readFile, rm } from 'node:fs/promises'
@@ -11,18 +12,19 @@ import { changedSince, readFingerprint } from '../../../src/engine/postgres/migr
 import { POSTGRES_CLUSTER_MIGRATION as migration } from '../../../src/engine/postgres/migration/follow/cluster-migration.ts'
 import { POSTGRES_FOLLOWER as follower } from '../../../src/engine/postgres/migration/follow/follower.ts'
 import { grantMasterPrivileges } from '../../../src/engine/postgres/roles/master-privileges.ts'
+import type { Ledger } from '../../robustness/ledger.ts'
 import { installed, type PostgresInstance } from '../../support/engines/postgres-instance.ts'
 import {
   CONTEXT,
   crash,
   detachedCopy,
   ENTRIES,
-  EntryWriter,
   guardOf,
   lead,
   localServer,
   runningLogical,
   untilFollowing,
+  writeEntries,
 } from '../../support/migration/postgres-following.ts'
 
 const SHOP = "shop 'ü'"
@@ -119,7 +121,7 @@ export function describeClusterFollowing(version: string): void {
     let blue: PostgresInstance
     let green: PostgresInstance
     let channel: Channel
-    let writer: EntryWriter
+    let writer: Ledger
 
     async function sql(instance: PostgresInstance, statement: string, database = 'postgres') {
       const client = await instance.connect({ database, password: blue.masterPassword })
@@ -184,9 +186,9 @@ export function describeClusterFollowing(version: string): void {
     })
 
     it('inherits nothing of the channel, and follows from where its data ends', async () => {
-      writer = new EntryWriter(() => blue.connect())
+      writer = writeEntries(() => blue.connect())
       channel = await lead(blue, 'one')
-      await writer.writesMore()
+      await writer.commits(10)
       await lead(blue, 'one')
       await sql(blue, `BEGIN; INSERT INTO entries DEFAULT VALUES; PREPARE TRANSACTION 'cloned'`)
       green = await clone(blue)
@@ -195,7 +197,7 @@ export function describeClusterFollowing(version: string): void {
       const position = await migration.adopt(localServer(green), 'one')
       assert.deepEqual(await sql(green, 'TABLE pg_prepared_xacts'), [])
       for (let repeat = 0; repeat < 2; repeat++) {
-        await writer.writesMore()
+        await writer.commits(10)
         await migration.follow(localServer(green), channel, position, CONTEXT)
         await untilFollowing(localServer(green), channel)
       }
@@ -224,7 +226,7 @@ export function describeClusterFollowing(version: string): void {
 
     it('resumes after a crash of either side, without its password file', async () => {
       await crash(blue)
-      await writer.writesMore()
+      await writer.commits(10)
       await rm(join(green.place.folders.run, 'source-one.pgpass'))
       await crash(green)
       await untilFollowing(localServer(green), channel)
@@ -252,7 +254,7 @@ export function describeClusterFollowing(version: string): void {
       await untilFollowing(localServer(green), channel)
       await sql(blue, `INSERT INTO countdown SELECT FROM generate_series(1, 3); INSERT INTO countdown VALUES (-2e9)`)
       await follower.catchUp(localServer(green), channel, CONTEXT)
-      await writer.writesMore()
+      await writer.commits(10)
       const copy = await detachedCopy(green)
       test.after(() => copy.remove())
       const next = `SELECT nextval('tickets') AS ticket, nextval('countdown_id_seq') AS countdown,
@@ -375,7 +377,7 @@ export function describeClusterFollowing(version: string): void {
       await reader.query('BEGIN; TABLE items')
       await (await guardOf(green)).remove()
       await reader.query('COMMIT; DELETE FROM items WHERE false').finally(() => reader.end())
-      writer.check(await sql(green, 'TABLE entries'))
+      await writer.checkIn((text) => sql(green, text))
       assert.deepEqual(await sql(green, UNREPLICATED), await sql(blue, UNREPLICATED))
       await (await green.connect({ user: 'app', password: 'new' })).end()
       assert.doesNotMatch(`${await readdir(green.place.folders.run)}`, /source-/)

@@ -1,4 +1,5 @@
 /** The engine's steps of an import that follows, without a superuser. Each test continues where the last one has ended. */
+
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import type { Channel, LocalServer } from '../../../src/engine/interface/migration.ts'
@@ -6,15 +7,16 @@ import { withLocal } from '../../../src/engine/postgres/migration/connection/ses
 import { POSTGRES_IMPORTER as importer } from '../../../src/engine/postgres/migration/copy/importer.ts'
 import { POSTGRES_FOLLOWER as follower } from '../../../src/engine/postgres/migration/follow/follower.ts'
 import { checkFollowing } from '../../../src/engine/postgres/migration/follow/import-following.ts'
+import type { Ledger } from '../../robustness/ledger.ts'
 import { installed, type PostgresInstance } from '../../support/engines/postgres-instance.ts'
 import {
   CONTEXT,
   crash,
   ENTRIES,
-  EntryWriter,
   localServer,
   runningLogical,
   untilFollowing,
+  writeEntries,
 } from '../../support/migration/postgres-following.ts'
 import { PostgresSource } from '../../support/migration/postgres-source.ts'
 import { createTraps, LATIN_DATABASE, readContents, TRAP_DATABASES } from '../../support/migration/postgres-traps.ts'
@@ -33,7 +35,7 @@ export function describeImportFollowing(major: number, version: string): void {
     let instance: PostgresInstance
     let target: LocalServer
     let channel: Channel
-    let writer: EntryWriter
+    let writer: Ledger
 
     const onTarget = (statement: string) => withLocal(target, 'shop', ({ query }) => query(statement))
     const observe = async () => Object.values(await follower.observe(target, channel)).join(': ')
@@ -72,7 +74,7 @@ export function describeImportFollowing(major: number, version: string): void {
     })
 
     it('follows from the snapshot of its copy, and after a crash of either side', async () => {
-      writer = new EntryWriter(() => source.connect('shop'))
+      writer = writeEntries(() => source.connect('shop'))
       await importer.copy(target, channel, { follows: true, jobs: 2 }, CONTEXT)
       await untilFollowing(target, channel)
       assert.deepEqual(source.errors, [])
@@ -80,10 +82,10 @@ export function describeImportFollowing(major: number, version: string): void {
       assert.match(await observe(), /^interrupted/)
       await assert.rejects(follower.release(channel), { code: 'Unreachable' })
       await source.start()
-      await writer.writesMore()
+      await writer.commits(10)
       await untilFollowing(target, channel)
       await crash(instance)
-      await writer.writesMore()
+      await writer.commits(10)
       await untilFollowing(target, channel)
     })
 
@@ -123,7 +125,7 @@ export function describeImportFollowing(major: number, version: string): void {
       assert.match(`${await differences()}`, /sales.cache has 2 rows.*differs in 2 of its large objects/)
       await follower.complete(target, channel, CONTEXT)
       assert.deepEqual(await differences(), [])
-      writer.check(await onTarget('TABLE public.entries'))
+      await writer.checkIn(onTarget)
       // PostgreSQL 11 prints their amounts differently.
       await source.query('TRUNCATE entries', 'shop')
       await follower.catchUp(target, channel, CONTEXT)

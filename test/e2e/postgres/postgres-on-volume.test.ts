@@ -3,6 +3,7 @@
  * PostgreSQL on the volume, started with the command line, while parts of the region are killed. All acknowledged
  * transactions must exist afterwards.
  */
+
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { parseVolumeName } from '../../../src/protocol/lsn.ts'
@@ -10,10 +11,11 @@ import type { RegionStatus } from '../../../src/region/status/region-status.ts'
 import { childrenOf, isAlive, signal, statusOf, titleOf } from '../../../src/system/process/processes.ts'
 import { SqliteRegistry } from '../../../src/volume/registry/sqlite-registry.ts'
 import { openFleet } from '../../../src/volume/tcp-fleet.ts'
+import type { Ledger } from '../../robustness/ledger.ts'
 import { freezeRecovery } from '../../support/engines/frozen-recovery.ts'
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { pause, until } from '../../support/harness/waiting.ts'
-import { checkInserts, createLedger, Inserts } from '../../support/load/ledger-inserts.ts'
+import { createLedger } from '../../support/load/demo-ledger.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
 
 const skip = whyNoMount() ?? false
@@ -23,7 +25,11 @@ const NODE_SETTINGS = ['logFileBytes=4194304', 'logRetainBytes=8388608', 'flushB
 
 describe('PostgreSQL on the volume', { skip }, () => {
   let home: RegionHome
-  const acknowledged: number[] = []
+  let ledger: Ledger
+  const startInserts = (clients: number): void => {
+    ledger.errors.length = 0
+    ledger.run(clients)
+  }
 
   before(async () => {
     home = await RegionHome.make(['--memory-mib', '128', ...NODE_SETTINGS.flatMap((setting) => ['--set', setting])])
@@ -31,8 +37,6 @@ describe('PostgreSQL on the volume', { skip }, () => {
   after(async () => {
     await home?.[Symbol.asyncDispose]()
   })
-
-  const checkLedger = () => checkInserts(home, acknowledged)
 
   async function checkVolume(): Promise<void> {
     const { status, output } = await home.borealis('volume', 'check', 'demo')
@@ -55,7 +59,7 @@ describe('PostgreSQL on the volume', { skip }, () => {
     assert.deepEqual(rows, [{ ssl: true }])
     assert.match(output, /cluster demo, PostgreSQL 17\.\d+, available/)
     await client.end()
-    await createLedger(home)
+    ledger = await createLedger(home, { endsAtError: true })
   })
 
   it('has a status with all documented fields', async () => {
@@ -82,68 +86,65 @@ describe('PostgreSQL on the volume', { skip }, () => {
   })
 
   it('continues while a zone is down, which restarts by itself', async () => {
-    const inserts = await Inserts.start(home, 4)
-    await inserts.progress()
+    startInserts(4)
+    await ledger.commits(50)
     const killed = await home.zonePid('b')
     process.kill(killed, 'SIGKILL')
-    await inserts.progress(200)
+    await ledger.commits(200)
     await until('the zone has restarted', async () => {
       const nodes = (await home.status()).storageNodes.filter(({ zone }) => zone === 'b')
       return nodes.every(({ state, pid }) => state === 'running' && pid !== killed)
     })
-    await inserts.stop()
-    console.log(`slowest insert while a zone was killed: ${Math.round(inserts.slowestMs)} ms`)
-    assert.equal(inserts.failures, 0)
-    acknowledged.push(...inserts.acknowledged)
-    await checkLedger()
+    await ledger.stop()
+    console.log(`longest pause of commits while a zone was killed: ${Math.round(ledger.longestGapMs)} ms`)
+    assert.deepEqual(ledger.errors, [])
+    await ledger.check()
   })
 
   it('waits while two zones are frozen, and reports it', async () => {
-    const inserts = await Inserts.start(home, 2)
-    await inserts.progress()
+    startInserts(2)
+    await ledger.commits(50)
     const superuser = await home.superuser()
     const frozen = [await home.zonePid('a'), await home.zonePid('c')]
     for (const pid of frozen) process.kill(pid, 'SIGSTOP')
     let slot: Promise<unknown> | undefined
     try {
       await until('the storage is waiting', async () => (await home.status()).clusters[0]?.storage === 'waiting')
-      const before = inserts.acknowledged.length
+      const before = ledger.acknowledged.size
       // No WAL is flushed afterwards, so durability depends on the `fsync` alone.
       slot = superuser.query("SELECT pg_create_physical_replication_slot('waits')")
       assert.equal(await Promise.race([slot, pause(300)]), undefined)
-      assert.equal(inserts.acknowledged.length, before)
+      assert.equal(ledger.acknowledged.size, before)
     } finally {
       for (const pid of frozen) process.kill(pid, 'SIGCONT')
     }
     await slot
     await superuser.query("SELECT pg_drop_replication_slot('waits')")
     await superuser.end()
-    await inserts.progress()
-    await inserts.stop()
-    assert.equal(inserts.failures, 0)
+    await ledger.commits(50)
+    await ledger.stop()
+    assert.deepEqual(ledger.errors, [])
     assert.equal((await home.writer()).state, 'available')
-    acknowledged.push(...inserts.acknowledged)
   })
 
   it('keeps all acknowledged rows when instance and engine are killed under load', async () => {
     for (let round = 0; round < 3; round++) {
-      const inserts = await Inserts.start(home, 4)
-      await inserts.progress(100)
+      startInserts(4)
+      await ledger.commits(100)
       const { pid, enginePid } = await home.writer()
       assert(pid !== null && enginePid !== null)
       // Kills both, only the instance, and only the engine, which the instance restarts.
       if (round !== 2) process.kill(pid, 'SIGKILL')
       // The engine may already have ended with its instance.
       if (round !== 1) signal(enginePid, 'SIGKILL')
-      await inserts.stop()
-      acknowledged.push(...inserts.acknowledged)
+      await ledger.stop()
       const startedMs = performance.now()
       await until('another engine runs', async () => {
         const writer = await home.writer()
         return writer.state === 'available' && writer.enginePid !== enginePid
       })
       console.log(`available ${Math.round(performance.now() - startedMs)} ms after the connections had ended`)
-      await checkLedger()
+      await ledger.check()
     }
     await checkVolume()
   })
@@ -185,7 +186,7 @@ describe('PostgreSQL on the volume', { skip }, () => {
     process.kill(pid, 'SIGKILL')
     await until('both processes have ended', () => !isAlive(engine) && !isAlive(recovery.pid))
     await available()
-    await checkLedger()
+    await ledger.check()
   })
 
   it('is fenced when another process opens its volume', async () => {
@@ -194,16 +195,15 @@ describe('PostgreSQL on the volume', { skip }, () => {
     assert(volume !== undefined)
     const registry = SqliteRegistry.open(`${home.root}/region/registry.sqlite`)
     const fleet = openFleet(registry)
-    const inserts = await Inserts.start(home, 1)
+    startInserts(1)
     try {
-      await inserts.progress(1)
+      await ledger.commits(1)
       await fleet.volumes.open(volume)
       const { reason } = await until('the instance is fenced', async () => {
         const writer = await home.writer()
         return writer.state === 'fenced' && writer
       })
-      await inserts.stop()
-      acknowledged.push(...inserts.acknowledged)
+      await ledger.stop()
       assert.throws(() => process.kill(instances[0]?.enginePid ?? 0, 0), { code: 'ESRCH' })
       assert.equal(home.mounts, 0)
       assert.match(reason ?? '', /another instance opened its volume/)
@@ -215,7 +215,7 @@ describe('PostgreSQL on the volume', { skip }, () => {
 
   it('opens its volume again after a while', async () => {
     await available()
-    await checkLedger()
+    await ledger.check()
   })
 
   it('has its data again after the region was stopped and started', async () => {
@@ -224,7 +224,7 @@ describe('PostgreSQL on the volume', { skip }, () => {
     const startedMs = performance.now()
     await home.up()
     console.log(`up again after ${Math.round(performance.now() - startedMs)} ms`)
-    await checkLedger()
+    await ledger.check()
   })
 
   it('restarts after all processes were killed at once', async () => {
@@ -233,7 +233,7 @@ describe('PostgreSQL on the volume', { skip }, () => {
     for (const each of new Set(all)) process.kill(each ?? 0, 'SIGKILL')
     await home.up()
     await available()
-    await checkLedger()
+    await ledger.check()
     await checkVolume()
     await home.down()
     assert.deepEqual([home.processes(), home.mounts], [[], 0])

@@ -2,9 +2,9 @@
 /** A requested failover behind a DB proxy, and the sessions of the promoted reader. `pooled-restarts.test.ts` is the long form. */
 import { describe, it } from 'node:test'
 import { LedgerCluster } from '../../support/pool/ledger-cluster.ts'
+import { PooledClients } from '../../support/pool/pooled-clients.ts'
 import { PooledCluster } from '../../support/pool/pooled-cluster.ts'
 import { DRIVERS, suiteOptions } from '../../support/pool/pooled-drivers.ts'
-import { PooledLedger } from '../../support/pool/pooled-ledger.ts'
 import type { RegionHome } from '../../support/region/region-home.ts'
 import { withSharedRegion } from '../../support/region/shared-region.ts'
 import { freePort } from '../../support/storage/process-fleet.ts'
@@ -21,7 +21,7 @@ describe('a requested failover', () => {
       await shop.create(1)
       await shop.createProxy()
       t.after(() => shop.cluster.rds.deleteDBProxy({ DBProxyName: shop.cluster.name }))
-      using ledger = new PooledLedger(driver)
+      using ledger = new PooledClients(driver)
       await shop.load(ledger)
       const fixed = { dnsName: 'localhost', address: '127.0.0.1', port: await freePort() }
       await shop.cluster.borealis('port', 'set', `${fixed.port}`, shop.cluster.name, '--reader')

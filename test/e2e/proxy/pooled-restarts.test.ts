@@ -7,9 +7,9 @@ import { installed } from '../../support/engines/postgres-instance.ts'
 import { MASTER } from '../../support/global/global-database.ts'
 import { pause, until } from '../../support/harness/waiting.ts'
 import { LedgerCluster } from '../../support/pool/ledger-cluster.ts'
+import { PooledClients } from '../../support/pool/pooled-clients.ts'
 import { PooledCluster, WAIT_MS_MAX } from '../../support/pool/pooled-cluster.ts'
 import { DRIVERS, suiteOptions } from '../../support/pool/pooled-drivers.ts'
-import { PooledLedger } from '../../support/pool/pooled-ledger.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
 
 const FAILOVERS = 20
@@ -34,7 +34,7 @@ for (const driver of DRIVERS)
     after(() => home[Symbol.asyncDispose]())
 
     async function survives(t: TestContext, change: () => Promise<unknown>, times = 1): Promise<void> {
-      using ledger = new PooledLedger(driver)
+      using ledger = new PooledClients(driver)
       await shop.load(ledger)
       for (let i = 0; i < times; i++) t.diagnostic(await ledger.across(() => change().then(() => shop.settled())))
       await shop.check(ledger)
@@ -110,7 +110,7 @@ for (const driver of DRIVERS)
     it('forward writes from a reader across failovers', async (t) => {
       await borealis('instance', 'create', 'shop')
       await shop.cluster.setForwarding(true)
-      using ledger = new PooledLedger(driver)
+      using ledger = new PooledClients(driver)
       for (const level of ['session', 'global'])
         await ledger.add(level, () => shop.forwarding('shop-3', level), 'statements', 'transactions')
       for (let i = 0; i < 2; i++) t.diagnostic(await ledger.across(() => shop.failOver()))

@@ -1,5 +1,6 @@
 // e2e: always
 /** The registry of a region moves to etcd and back, while its instances and zones keep running under load. */
+
 import assert from 'node:assert/strict'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { after, before, describe, it } from 'node:test'
@@ -7,24 +8,24 @@ import { moveRegistryToEtcd, moveRegistryToFile } from '../../../src/host/etcd/r
 import { homeAt } from '../../../src/host/home/home.ts'
 import { peerFiles } from '../../../src/host/peers/membership.ts'
 import { readEtcdAccessFile } from '../../../src/system/etcd/etcd-access-file.ts'
+import type { Ledger } from '../../robustness/ledger.ts'
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { until } from '../../support/harness/waiting.ts'
-import { checkInserts, createLedger } from '../../support/load/ledger-inserts.ts'
-import { SteadyInserts } from '../../support/load/steady-inserts.ts'
+import { createLedger } from '../../support/load/demo-ledger.ts'
 import { EtcdCluster } from '../../support/region/etcd-cluster.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
 
 describe('a region whose registry moves', { skip: whyNoMount() ?? false }, () => {
   let home: RegionHome
   let etcd: EtcdCluster
-  let load: SteadyInserts
+  let load: Ledger
   before(async () => {
     etcd = await EtcdCluster.start()
     home = await RegionHome.make(['--memory-mib', '128', '--readers', '1'])
     await home.up()
-    await createLedger(home)
-    load = new SteadyInserts(home, 1)
-    await load.progress()
+    load = await createLedger(home)
+    load.run()
+    await load.commits()
   })
   after(async () => {
     await load?.stop()
@@ -50,7 +51,7 @@ describe('a region whose registry moves', { skip: whyNoMount() ?? false }, () =>
         ),
       120_000,
     )
-    await load.progress()
+    await load.commits()
   }
 
   it('fails over with the registry in etcd', async () => {
@@ -71,7 +72,7 @@ describe('a region whose registry moves', { skip: whyNoMount() ?? false }, () =>
 
   it('has all acknowledged rows, and all copies are the same', async () => {
     await load.stop()
-    await checkInserts(home, load.acknowledged)
+    await load.check()
     const { status, output } = await home.borealis('volume', 'check', 'demo')
     assert.equal(status, 0, output)
   })

@@ -48,7 +48,7 @@ for (const driver of DRIVERS)
           lastKillMs = performance.now()
           console.log(`killed ${victim} in ${stage}: ${details}`)
         } else if (stage === 'following' && /no lag|behind/.test(details)) {
-          await ledger.check(() => shop.direct())
+          await shop.checkOrders(ledger)
           await home.api((rds) =>
             status === 'SWITCHOVER_COMPLETED'
               ? rds.deleteBlueGreenDeployment({ BlueGreenDeploymentIdentifier })
@@ -57,7 +57,7 @@ for (const driver of DRIVERS)
         } else await pause(isSwitching(stage) ? 2 : 20)
       }
       t.diagnostic(`killed in ${[...killedIn].join(', ')}`)
-      await ledger.check(() => shop.direct())
+      await shop.checkOrders(ledger)
       await (await DeployedCluster.in(home, driver, 'shop-old1')).settled()
       await shop.assertClean('shop', 'shop-old1')
     })

@@ -1,13 +1,15 @@
-// e2e: if-time
-/** The life of a blue/green deployment through AWS's SDK, under writes that go directly and through a DB proxy. */
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it, type TestContext } from 'node:test'
-import { DeployedCluster, SMALL_REGION, STAGE_MS_MAX } from '../../support/blue-green/deployed-cluster.ts'
-import type { ReconnectingLedger } from '../../support/blue-green/reconnecting-ledger.ts'
+import {
+  DeployedCluster,
+  type OrdersLedger,
+  SMALL_REGION,
+  STAGE_MS_MAX,
+} from '../../support/blue-green/deployed-cluster.ts'
 import { MASTER } from '../../support/global/global-database.ts'
 import { until } from '../../support/harness/waiting.ts'
+import { PooledClients } from '../../support/pool/pooled-clients.ts'
 import { DRIVERS, suiteOptions } from '../../support/pool/pooled-drivers.ts'
-import { PooledLedger } from '../../support/pool/pooled-ledger.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
 
 const TWO_PHASE = {
@@ -22,9 +24,9 @@ for (const driver of DRIVERS)
   describe(`a blue/green deployment of ${driver.engine}`, suiteOptions(driver), () => {
     let home: RegionHome
     let shop: DeployedCluster
-    let direct: ReconnectingLedger
+    let direct: OrdersLedger
     let green: string
-    const checkLedger = () => direct.check(() => shop.direct())
+    const checkLedger = () => shop.checkOrders(direct)
 
     before(async () => {
       home = await RegionHome.make(SMALL_REGION)
@@ -87,7 +89,7 @@ for (const driver of DRIVERS)
     })
 
     it('switches over and back without losing a commit, and without an error through the proxy', async (t) => {
-      using pooled = new PooledLedger(driver)
+      using pooled = new PooledClients(driver)
       await shop.load(pooled)
       t.diagnostic(await pooled.across(() => shop.switchOver()))
       assert.equal((await shop.instance('writer')).instanceClass, 'db.t4g.small')

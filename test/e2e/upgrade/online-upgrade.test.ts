@@ -38,17 +38,17 @@ for (const driver of DRIVERS)
       await shop.following()
       await assert.rejects(shop.query('BEGIN READ WRITE; DELETE FROM orders; COMMIT', 'shop-old1'), /read-only cluster/)
     }
-    await ledger.check(() => shop.direct())
+    await shop.checkOrders(ledger)
 
     await shop.cluster.borealis('blue-green', 'switchback', 'shop')
     await assertVersion(shop, from)
-    await ledger.check(() => shop.direct())
+    await shop.checkOrders(ledger)
     await shop.switchOver()
 
     await home.deleteCluster('shop-old1')
     await shop.when(({ stage }) => stage === 'ended')
     await shop.assertClean('shop')
-    await ledger.check(() => shop.direct())
+    await shop.checkOrders(ledger)
   })
 
 it('refuses a table without a key before any reboot, and upgrades it in place', async () => {
@@ -94,7 +94,7 @@ it('switches over without root, and cleans up when the primary is deleted', asyn
   using ledger = shop.startLedger()
   await shop.cluster.borealis('blue-green', 'create', 'shop')
   assert.match(await shop.cluster.borealis('blue-green', 'switchover', 'shop'), /shop-old1 follows it/)
-  await ledger.check(() => shop.direct())
+  await shop.checkOrders(ledger)
   await home.deleteCluster('shop')
   await shop.when(({ stage }) => stage === 'ended')
   await shop.assertClean('shop-old1')

@@ -1,5 +1,6 @@
 // e2e: if-time
 /** An ordinary user's application knows nothing but the URL of `borealis cluster url`, and keeps writing. */
+
 import assert from 'node:assert/strict'
 import { existsSync, symlinkSync } from 'node:fs'
 import { basename, join } from 'node:path'
@@ -11,8 +12,8 @@ import { installMysql } from '../../../src/engine/mysql/installation/installatio
 import { selectVersion } from '../../../src/engine/mysql/versions/versions.ts'
 import { resolveUpgrade } from '../../../src/engine/versions/version-names.ts'
 import { startClusterWith } from '../../../src/testing/test-cluster.ts'
-import { UPGRADES } from '../../support/blue-green/deployed-cluster.ts'
-import { CREATE_ORDERS, ReconnectingLedger } from '../../support/blue-green/reconnecting-ledger.ts'
+import { Ledger } from '../../robustness/ledger.ts'
+import { CREATE_ORDERS, ORDERS, UPGRADES } from '../../support/blue-green/deployed-cluster.ts'
 import { engineHome, installed } from '../../support/engines/postgres-instance.ts'
 import { succeeds } from '../../support/global/paired-regions.ts'
 import { pause } from '../../support/harness/waiting.ts'
@@ -91,10 +92,10 @@ for (const driver of DRIVERS)
 
     const keepsWriting = (through: string, change: () => Promise<unknown>) =>
       t.test(`through ${through}`, async () => {
-        using ledger = new ReconnectingLedger(() => connect(url))
-        await ledger.check(() => connect(url))
+        using ledger = new Ledger(() => connect(url), ORDERS).run()
+        await ledger.commits(5).then(() => ledger.check())
         await change()
-        await ledger.check(() => connect(url))
+        await ledger.commits(5).then(() => ledger.check())
         assert.equal((await run('cluster', 'url', 'demo')).trim(), url)
       })
 

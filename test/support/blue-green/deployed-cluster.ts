@@ -1,9 +1,11 @@
 /** A cluster of a running region, with ledgers and a blue/green deployment. */
+
 import assert from 'node:assert/strict'
 import type { CreateBlueGreenDeploymentRequest, CreateDBClusterMessage } from '@aws-sdk/client-rds'
 import { homeAt } from '../../../src/host/home/home.ts'
 import type { DeploymentDescription } from '../../../src/jobs/blue-green/deployment-description.ts'
 import { ask } from '../../../src/region/commands/control-socket.ts'
+import { Ledger } from '../../robustness/ledger.ts'
 import { until } from '../harness/waiting.ts'
 import type { NetworkHost } from '../hosts/network.ts'
 import { LedgerCluster } from '../pool/ledger-cluster.ts'
@@ -11,13 +13,18 @@ import { PooledCluster } from '../pool/pooled-cluster.ts'
 import type { Driver, DriverSession } from '../pool/pooled-drivers.ts'
 import type { RegionHome } from '../region/region-home.ts'
 import { createLogicalGroup } from './logical-group.ts'
-import { CREATE_ORDERS, ReconnectingLedger } from './reconnecting-ledger.ts'
 
 export const SMALL_REGION = ['--no-demo', '--copies', '1']
 export const UPGRADES = { postgres: { from: '17', to: '18' }, mysql: { from: '8.0', to: '8.4' } } as const
 
 /** Covers a major upgrade on a busy machine. */
 export const STAGE_MS_MAX = 400_000
+
+/** A sequence that was not carried over causes a duplicate key. */
+export const CREATE_ORDERS = 'CREATE TABLE orders (id serial PRIMARY KEY, entry int)'
+export const ORDERS = { table: 'orders', column: 'entry', pauseMs: 30 }
+
+export type OrdersLedger = Ledger<'production' | 'standby'>
 
 const LEFTOVERS = {
   postgres: `SELECT slot_name::text FROM pg_replication_slots WHERE slot_type = 'logical'
@@ -66,14 +73,19 @@ export class DeployedCluster extends LedgerCluster {
   }
 
   /** Starts a client of the writer endpoint, and one that keeps trying to write to the other side. */
-  startLedger(): ReconnectingLedger {
-    return new ReconnectingLedger(
-      () => this.direct(),
-      async () => {
-        const { blue, green, cluster } = await this.deployment()
-        return this.connectTo(blue === cluster ? (green ?? '') : blue)
-      },
-    )
+  startLedger(): OrdersLedger {
+    const ledger: OrdersLedger = new Ledger(async (side) => {
+      if (side === 'production') return this.direct()
+      const { blue, green, cluster } = await this.deployment()
+      return this.connectTo(blue === cluster ? (green ?? '') : blue)
+    }, ORDERS)
+    return ledger.runOn('production', 'standby')
+  }
+
+  /** Waits for more commits, and checks that production has all. */
+  async checkOrders(ledger: OrdersLedger | Ledger): Promise<void> {
+    await ledger.commits(5)
+    await ledger.checkIn((sql) => this.query(sql))
   }
 
   async find(): Promise<DeploymentDescription | undefined> {
@@ -94,9 +106,7 @@ export class DeployedCluster extends LedgerCluster {
       assert(isMet(now) || now.stage !== 'ended', last)
       return isMet(now) && now
     }
-    return until(`the deployment meets ${isMet}`, check, STAGE_MS_MAX).catch((error: Error) => {
-      throw Object.assign(error, { last })
-    })
+    return until(`the deployment meets ${isMet}`, check, STAGE_MS_MAX, () => last)
   }
 
   following(): Promise<DeploymentDescription> {

@@ -4,11 +4,11 @@
  * transactions.
  */
 import type { Random } from '../../../sim/random.ts'
+import { Author } from '../../robustness/checks/snapshots.ts'
 import { afterChange, pause, until } from '../harness/waiting.ts'
 import type { Operation, Transaction } from '../histories/list-append.ts'
 import type { ChaosClient, ChaosDatabase } from './chaos-database.ts'
 import type { EndpointNames } from './endpoint-client.ts'
-import { Author } from './ledger-history.ts'
 
 export const ACCOUNTS = 20
 export const ACCOUNT_BALANCE = 1000

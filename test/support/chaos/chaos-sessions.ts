@@ -1,11 +1,11 @@
 /** Sessions that repeatedly query writer and readers, and record the snapshots that they saw. */
 
+import type { Snapshot } from '../../robustness/checks/snapshots.ts'
 import { pause } from '../harness/waiting.ts'
 import { isPrefix, type Lists } from '../histories/list-append.ts'
 import type { ChaosClient, ChaosDatabase } from './chaos-database.ts'
 import type { ChaosLoad } from './chaos-load.ts'
 import type { ChaosEndpoint, EndpointNames } from './endpoint-client.ts'
-import type { Snapshot } from './ledger-history.ts'
 
 /** The number of latest authors in a snapshot: those that are writing, and some that have just finished. */
 const AUTHORS = 24

@@ -1,6 +1,7 @@
 /** Injects random faults into a cluster under load, and then checks the data and everything that clients saw. */
 import assert from 'node:assert/strict'
 import { Random } from '../../../sim/random.ts'
+import { finalProblems, snapshotProblems } from '../../robustness/checks/snapshots.ts'
 import { pause, until } from '../harness/waiting.ts'
 import { listAppendAnomalies } from '../histories/list-append.ts'
 import { RegionHome } from '../region/region-home.ts'
@@ -9,7 +10,6 @@ import { ChaosEvents } from './chaos-events.ts'
 import { ACCOUNT_BALANCE, ACCOUNTS, ChaosLoad, TOTAL_BALANCE } from './chaos-load.ts'
 import { ChaosSessions } from './chaos-sessions.ts'
 import { EndpointNames } from './endpoint-client.ts'
-import { finalProblems, snapshotProblems } from './ledger-history.ts'
 
 export interface ChaosOptions {
   readonly database: ChaosDatabase

@@ -2,13 +2,14 @@
  * A global cluster in two paired regions, with clients that write through its writer endpoint, and the checks of a switchover
  * and of a failover. The engine is a parameter.
  */
+
 import assert from 'node:assert/strict'
 import { randomInt } from 'node:crypto'
 import { Resolver } from 'node:dns/promises'
 import type { GlobalCluster } from '@aws-sdk/client-rds'
 import pg from 'pg'
-import { afterChange, pause, until } from '../harness/waiting.ts'
-import { permanentError } from '../load/eager-clients.ts'
+import { Ledger, sessionOf } from '../../robustness/ledger.ts'
+import { pause, until } from '../harness/waiting.ts'
 import { clusterEvents } from '../region/cluster-events.ts'
 import type { RegionHome } from '../region/region-home.ts'
 import { EAST, PairedRegions, type PairedRegionsOptions, succeeds, WEST } from './paired-regions.ts'
@@ -61,71 +62,11 @@ export interface Side {
   readonly cluster: string
 }
 
-/** Clients that insert numbers into `ledger`, and connect again after each error. */
-export class LedgerLoad implements AsyncDisposable {
-  /** The wall-clock times of acknowledgements, by the inserted number. */
-  readonly acknowledged = new Map<number, number>()
-  /** The longest time between two acknowledgements since it was reset to 0. */
-  longestGapMs = 0
-  /** Errors that clients would not have retried, including a name that does not resolve. */
-  readonly permanentErrors = new Set<string>()
-  static #next = 1
-  readonly #clients: readonly Promise<void>[]
-  readonly #sessions = new Set<Session>()
-  #lastMs: number | undefined
-  #lastError: unknown
-  #isWanted = true
+export const insertEntry = (id: number): string => `INSERT INTO ledger VALUES (${id}, '${'x'.repeat(200)}')`
 
-  constructor(connect: () => Promise<Session>, clients: number) {
-    this.#clients = Array.from({ length: clients }, () => this.#run(connect))
-  }
-
-  async #run(connect: () => Promise<Session>): Promise<void> {
-    while (this.#isWanted) {
-      let session: Session | undefined
-      try {
-        session = await connect()
-        this.#sessions.add(session)
-        while (this.#isWanted) await this.#insert(session)
-      } catch (error) {
-        this.#lastError = error
-        const text = permanentError(error)
-        if (text !== undefined) this.permanentErrors.add(text)
-        await pause(50)
-      } finally {
-        if (session !== undefined) this.#sessions.delete(session)
-        session?.destroy()
-      }
-    }
-  }
-
-  async #insert(session: Session): Promise<void> {
-    const id = LedgerLoad.#next++
-    await session.query(`INSERT INTO ledger VALUES (${id}, '${'x'.repeat(200)}')`)
-    const nowMs = Date.now()
-    this.acknowledged.set(id, nowMs)
-    this.longestGapMs = Math.max(this.longestGapMs, nowMs - (this.#lastMs ?? nowMs))
-    this.#lastMs = nowMs
-    await afterChange()
-  }
-
-  /** Resolves when that many more inserts were acknowledged. */
-  async progress(count = 20): Promise<void> {
-    const wanted = this.acknowledged.size + count
-    await until(`${count} more inserts`, () => this.acknowledged.size >= wanted, PATIENCE_MS).catch((error: Error) => {
-      throw new Error(error.message, { cause: this.#lastError })
-    })
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    this.#isWanted = false
-    // A commit may be held.
-    const timer = setTimeout(() => {
-      for (const each of this.#sessions) each.destroy()
-    }, 5000)
-    await Promise.all(this.#clients)
-    clearTimeout(timer)
-  }
+export function startLedger(connect: () => Promise<Session>, clients: number): Ledger {
+  const open = () => connect().then(({ query, destroy }) => sessionOf(query, destroy))
+  return new Ledger(open, { insert: insertEntry }).run(clients)
 }
 
 export interface FailoverResult {
@@ -268,8 +209,8 @@ export class GlobalDatabase implements AsyncDisposable {
   }
 
   /** @param side the region whose DNS server the clients ask */
-  load(side: Side, clients = 2): LedgerLoad {
-    return new LedgerLoad(() => this.connectGlobal(side), clients)
+  load(side: Side, clients = 2): Ledger {
+    return startLedger(() => this.connectGlobal(side), clients)
   }
 
   // -------------------------------------------------------------- changing the primary
@@ -308,21 +249,21 @@ export class GlobalDatabase implements AsyncDisposable {
    * Switches over under load, and checks that the new primary has every acknowledged transaction.
    * @returns the longest time for which no write was acknowledged
    */
-  async switchOver(load: LedgerLoad, asked = this.primary): Promise<number> {
-    await load.progress()
+  async switchOver(load: Ledger, asked = this.primary): Promise<number> {
+    await load.commits()
     load.longestGapMs = 0
     load.permanentErrors.clear()
     await this.beginSwitchover(asked)
     await this.untilPromoted(asked)
     this.swapRoles()
-    await load.progress()
+    await load.commits()
     const gapMs = load.longestGapMs
     assert.deepEqual([...load.permanentErrors], [])
     await this.assertComplete(load)
     return gapMs
   }
 
-  async assertComplete(load: LedgerLoad): Promise<void> {
+  async assertComplete(load: Ledger): Promise<void> {
     const acknowledged = [...load.acknowledged.keys()]
     const found = await this.numbersIn(this.primary)
     const missing = acknowledged.filter((id) => !found.has(id))
@@ -340,10 +281,10 @@ export class GlobalDatabase implements AsyncDisposable {
     const clusters = async (): Promise<string[]> => (await old.home.status()).clusters.map(({ name }) => name)
     const before = await clusters()
     await using oldLoad = this.load(old)
-    await oldLoad.progress()
+    await oldLoad.commits()
     await this.untilHas(next, [...oldLoad.acknowledged.keys()])
     regions.relay.cut(cut)
-    await oldLoad.progress()
+    await oldLoad.commits()
 
     const askedMs = Date.now()
     const { globalClusters: [status] = [] } = await next.home.status()
@@ -361,7 +302,7 @@ export class GlobalDatabase implements AsyncDisposable {
     await this.untilPromoted(next)
     this.swapRoles()
     // Both accept writes now.
-    await Promise.all([newLoad.progress(), oldLoad.progress()])
+    await Promise.all([newLoad.commits(), oldLoad.commits()])
     assert.deepEqual([...newLoad.permanentErrors], [])
     await oldLoad[Symbol.asyncDispose]()
     const kept = await this.numbersIn(next)

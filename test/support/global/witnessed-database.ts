@@ -2,17 +2,19 @@
  * A global cluster with automatic failover in three regions, under a ledger load. Clients try to write to the instances of both
  * members all the time, whatever their roles, so a second writer shows as acknowledgements that alternate between the regions.
  */
+
 import assert from 'node:assert/strict'
+import type { Ledger } from '../../robustness/ledger.ts'
 import { pause, until } from '../harness/waiting.ts'
 import type { OrdinaryUser } from '../security/ordinary-user.ts'
 import {
   GLOBAL,
   GlobalDatabase,
-  LedgerLoad,
   ownDnsAddress,
   PATIENCE_MS,
   type Server,
   type Side,
+  startLedger,
   type TestEngine,
 } from './global-database.ts'
 import { PairedRegions, succeeds } from './paired-regions.ts'
@@ -41,7 +43,7 @@ export class WitnessedDatabase implements AsyncDisposable {
   readonly leaseMs: number
   /** false lets a cluster become idle. */
   clientsConnect = true
-  readonly #loads = new Map<Side, LedgerLoad>()
+  readonly #loads = new Map<Side, Ledger>()
   /** The regions that should have accepted writes, in order. */
   readonly #primaries: string[] = []
   /** Commits that were found in a clone. */
@@ -75,7 +77,7 @@ export class WitnessedDatabase implements AsyncDisposable {
   }
 
   /** The client keeps the last known addresses while the region does not respond. */
-  #directLoad({ home, cluster }: Side, ca: string): LedgerLoad {
+  #directLoad({ home, cluster }: Side, ca: string): Ledger {
     let servers: Server[] = []
     let attempts = 0
     let isLookingUp = false
@@ -89,7 +91,7 @@ export class WitnessedDatabase implements AsyncDisposable {
       await pause(2 * ATTEMPT_MS)
       isLookingUp = false
     }
-    return new LedgerLoad(async () => {
+    return startLedger(async () => {
       if (!isLookingUp) void lookUp()
       await pause(ATTEMPT_MS)
       assert(this.clientsConnect)
@@ -97,7 +99,7 @@ export class WitnessedDatabase implements AsyncDisposable {
     }, 1)
   }
 
-  loadOn(side = this.database.primary): LedgerLoad {
+  loadOn(side = this.database.primary): Ledger {
     return this.#loads.get(side) ?? assert.fail('there is no load')
   }
 
@@ -115,7 +117,7 @@ export class WitnessedDatabase implements AsyncDisposable {
       }
       await until(`${name} shows automatic failover without a problem`, isProtected, PATIENCE_MS)
     }
-    await this.loadOn().progress()
+    await this.loadOn().commits()
     await this.database.untilHas(this.database.secondary, [...this.loadOn().acknowledged.keys()].slice(-1))
   }
 
@@ -135,7 +137,7 @@ export class WitnessedDatabase implements AsyncDisposable {
   }
 
   /** Returns the acknowledged commits that are neither in the primary nor in an earlier clone. */
-  async #missing(more: readonly LedgerLoad[]): Promise<Set<number>> {
+  async #missing(more: readonly Ledger[]): Promise<Set<number>> {
     const acknowledged = new Set([...this.#loads.values(), ...more].flatMap((each) => [...each.acknowledged.keys()]))
     const { database } = this
     const rows = await database.ask(() => database.connectGlobal(database.primary), 'SELECT id FROM ledger')
@@ -144,7 +146,7 @@ export class WitnessedDatabase implements AsyncDisposable {
 
   /** Waits for more commits in the primary, and asserts that none is missing and no other region has written. */
   async assertIntact(): Promise<void> {
-    await this.loadOn().progress()
+    await this.loadOn().commits()
     assert.deepEqual(await this.#missing([]), new Set())
     this.assertOneWriter()
   }
@@ -157,7 +159,7 @@ export class WitnessedDatabase implements AsyncDisposable {
     {
       await using _ = await begin()
       await this.outlastLease()
-      await this.loadOn().progress()
+      await this.loadOn().commits()
     }
     await this.assertIntact()
     assert.equal((await home.writer(cluster)).enginePid, enginePid)
@@ -169,7 +171,7 @@ export class WitnessedDatabase implements AsyncDisposable {
 
   /** Waits until the secondary accepts writes, and treats it as the primary from then on. */
   async untilTakenOver(): Promise<void> {
-    await this.loadOn(this.database.secondary).progress(1)
+    await this.loadOn(this.database.secondary).commits(1)
     this.database.swapRoles()
     this.#primaries.push(this.database.primary.region)
   }
@@ -179,24 +181,24 @@ export class WitnessedDatabase implements AsyncDisposable {
     await this.untilProtected()
     const { primary: old, secondary: next } = this.database
     await using throughEndpoint = this.database.load(next, 1)
-    await throughEndpoint.progress()
+    await throughEndpoint.commits()
     let writesAfterMs: number
     {
       await using _ = await fault(this.regions, this.regionOf('primary'))
       const failedAtMs = Date.now()
       await this.untilTakenOver()
-      await throughEndpoint.progress(1)
+      await throughEndpoint.commits(1)
       writesAfterMs = Date.now() - failedAtMs
-      await this.loadOn().progress()
+      await this.loadOn().commits()
     }
     const unshipped = await this.untilRejoined(throughEndpoint)
     await using fromOldRegion = this.database.load(old, 1)
-    await fromOldRegion.progress(1)
+    await fromOldRegion.commits(1)
     return { writesAfterMs, marginMs: this.assertOneWriter(), unshipped }
   }
 
   /** Waits until the old primary follows, and checks and deletes its clone. @returns the number of commits that only this had */
-  async untilRejoined(...more: readonly LedgerLoad[]): Promise<number> {
+  async untilRejoined(...more: readonly Ledger[]): Promise<number> {
     const { database } = this
     const { home, cluster } = database.secondary
     const missing = await this.#missing(more)

@@ -20,17 +20,20 @@ const POLL_MS = { first: 5, longest: 50, factor: 1.3 }
 /**
  * Resolves with the first answer of `condition` that is neither undefined nor false.
  * @param what for the error: what was waited for
+ * @param explain for the error: what was seen instead
  */
 export async function until<T>(
   what: string,
   condition: () => T | undefined | false | Promise<T | undefined | false>,
   deadlineMs = 30_000,
+  explain?: () => unknown,
 ): Promise<T> {
   const end = performance.now() + deadlineMs
   for (let pollMs = POLL_MS.first; ; pollMs = Math.min(pollMs * POLL_MS.factor, POLL_MS.longest)) {
     const answer = await condition()
     if (answer !== undefined && answer !== false) return answer
-    if (performance.now() > end) throw new TimeoutError(`${what}: not within ${deadlineMs / 1000} s`)
+    if (performance.now() > end)
+      throw new TimeoutError(`${what}: not within ${deadlineMs / 1000} s${explain ? `\n${explain()}` : ''}`)
     await pause(pollMs)
   }
 }

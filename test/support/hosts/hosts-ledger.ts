@@ -1,118 +1,71 @@
-/**
- * The ledger test on several hosts. Clients on every host insert rows through the writer's endpoint, and read them there. Every
- * acknowledged row must exist in the end, and no session may see a state from before an acknowledged row.
- */
+/** The ledger with clients on the hosts of a region, which use the writer endpoint. */
 import assert from 'node:assert/strict'
-import { pause, until } from '../harness/waiting.ts'
-import { type RegionHost, SETTLE_MS_MAX } from './hosts-region.ts'
-import { type Session, WriterSessions } from './writer-sessions.ts'
+import { Ledger, type LedgerOptions, type Session } from '../../robustness/ledger.ts'
+import type { RegionHost } from './hosts-region.ts'
+import { WriterSessions } from './writer-sessions.ts'
+
+export type HostsLedger = Ledger<RegionHost>
 
 /** A client gives up a session whose host is gone. Nothing tells it so. */
 const LIMITS = { connectMsMax: 2000, answerMsMax: 3000 }
-const PAUSE_MS = 20
+/** The SQLSTATE of a rejected login, which pools do not retry. */
+const REJECTED_LOGIN = /^28000 /
+/** A backup's log has the time once a second; on a busy machine, it may be late. */
+const BACKUP_EXACT_MS = 2500
 
-export class HostsLedger {
-  /** The longest time without an acknowledgement on any host, since it was reset to 0. */
-  longestGapMs = 0
-  /** Reads that have missed an acknowledged row, each with the time at which it was answered. */
-  readonly staleReads: { readonly machine: string; readonly atMs: number }[] = []
-  /** Messages of logins that a server has rejected, which pools do not retry. */
-  readonly rejectedLogins = new Set<string>()
-  readonly #sessions: WriterSessions
-  readonly #acknowledged: number[] = []
-  readonly #counts = new Map<RegionHost, number>()
-  readonly #clients: Promise<void>[] = []
-  #acknowledgedMs = performance.now()
-  #next = 1
-  #isWanted = true
+/** Creates the table, but starts no client. */
+export async function createLedger(
+  connect: (host: RegionHost) => Promise<Session>,
+  first: RegionHost,
+  options: LedgerOptions<RegionHost> = { pauseMs: 100 },
+): Promise<HostsLedger> {
+  const ledger = new Ledger(connect, { table: 'hosts.ledger', ...options })
+  await ledger.query(first, 'CREATE SCHEMA IF NOT EXISTS hosts')
+  await ledger.query(first, 'CREATE TABLE IF NOT EXISTS hosts.ledger (id int PRIMARY KEY)')
+  return ledger
+}
 
-  private constructor(sessions: WriterSessions) {
-    this.#sessions = sessions
-  }
+/** Starts clients on the first host, which also look for stale reads and rejected logins. */
+export async function startLedger(first: RegionHost, cluster: string | WriterSessions = 'demo'): Promise<HostsLedger> {
+  const { connect } = typeof cluster === 'string' ? await WriterSessions.of(first, LIMITS, cluster) : cluster
+  const ledger = await createLedger(connect, first, { reads: true, forbidden: REJECTED_LOGIN })
+  await ledger.runOn(first).progress(first)
+  ledger.longestGapMs = 0
+  return ledger
+}
 
-  /** Creates the table, and starts clients on the first host. */
-  static async start(first: RegionHost, cluster = 'demo'): Promise<HostsLedger> {
-    return HostsLedger.through(await WriterSessions.of(first, LIMITS, cluster), first)
-  }
+/** Returns the time that `host recover` has printed for a cluster. */
+export function announcedMs(output: string, cluster: string): number {
+  const label = `(?:${cluster}|\\w+ \\("${cluster}"\\))`
+  const [, time] = new RegExp(`^${label}: complete up to (\\S+);`, 'm').exec(output) ?? assert.fail(output)
+  return Date.parse(time ?? '')
+}
 
-  /** Starts a ledger whose clients use these sessions. */
-  static async through(sessions: WriterSessions, first: RegionHost): Promise<HostsLedger> {
-    const ledger = new HostsLedger(sessions)
-    await ledger.#query(first, 'CREATE SCHEMA IF NOT EXISTS hosts')
-    await ledger.#query(first, 'CREATE TABLE IF NOT EXISTS hosts.ledger (id int PRIMARY KEY)')
-    ledger.runOn(first)
-    await ledger.progress(first)
-    ledger.longestGapMs = 0
-    return ledger
-  }
+export type BackedUpCluster = Awaited<ReturnType<typeof backedUpCluster>>
 
-  #query(host: RegionHost, statement: string): Promise<number[]> {
-    return until(statement, () => this.#sessions.query(host, statement).catch(() => undefined), SETTLE_MS_MAX)
-  }
-
-  runOn(...hosts: readonly RegionHost[]): void {
-    for (const host of hosts) {
-      this.#clients.push(this.#repeat(host, (session) => this.#insert(host, session)))
-      this.#clients.push(this.#repeat(host, (session) => this.#read(host, session)))
-    }
-  }
-
-  async #repeat(host: RegionHost, step: (session: Session) => Promise<void>): Promise<void> {
-    let session: Session | undefined
-    for (; this.#isWanted; await pause(PAUSE_MS)) {
-      try {
-        session ??= await this.#sessions.open(host)
-        await step(session)
-      } catch (error) {
-        const { code, message } = error as Error & { readonly code?: string }
-        if (code === '28000') this.rejectedLogins.add(message)
-        session?.close()
-        session = undefined
-        await pause(5 * PAUSE_MS)
-      }
-    }
-    session?.close()
-  }
-
-  async #insert(host: RegionHost, session: Session): Promise<void> {
-    const id = this.#next++
-    await session.query(`INSERT INTO hosts.ledger VALUES (${id})`)
-    this.#acknowledged.push(id)
-    this.#counts.set(host, (this.#counts.get(host) ?? 0) + 1)
-    const nowMs = performance.now()
-    this.longestGapMs = Math.max(this.longestGapMs, nowMs - this.#acknowledgedMs)
-    this.#acknowledgedMs = nowMs
-  }
-
-  /** A session that only reads never notices by itself that its writer was replaced. */
-  async #read({ machine }: RegionHost, session: Session): Promise<void> {
-    const id = this.#acknowledged.at(-1)
-    if (id === undefined) return
-    const found = await session.query(`SELECT id FROM hosts.ledger WHERE id = ${id}`)
-    if (found.length === 0) this.staleReads.push({ machine: machine.name, atMs: performance.now() })
-  }
-
-  /** Waits until the clients on each of these hosts have inserted more rows. */
-  async progress(...hosts: readonly RegionHost[]): Promise<void> {
-    const count = (host: RegionHost): number => this.#counts.get(host) ?? 0
-    await Promise.all(
-      hosts.map((host) => {
-        const wanted = count(host) + 10
-        return until(`inserts on ${host.machine.name}`, () => count(host) >= wanted, SETTLE_MS_MAX)
-      }),
-    )
-  }
-
-  async check(host: RegionHost): Promise<void> {
-    const acknowledged = new Set(this.#acknowledged)
-    const present = new Set(await this.#query(host, 'SELECT id FROM hosts.ledger'))
-    assert.deepEqual([...acknowledged.difference(present)], [], 'acknowledged but missing')
-    assert.deepEqual(this.staleReads, [], 'sessions that have seen an earlier state')
-    assert.deepEqual([...this.rejectedLogins], [], 'logins that were rejected')
-  }
-
-  async stop(): Promise<void> {
-    this.#isWanted = false
-    await Promise.all(this.#clients)
+/** Its sessions keep the cluster's first endpoint name, password and CA. `skewMs` is how far a manager's clock may be ahead. */
+export async function backedUpCluster(first: RegionHost, cluster: string) {
+  const sessions = await WriterSessions.of(first, { connectMsMax: 10_000, answerMsMax: 10_000 }, cluster)
+  const ledger = await createLedger(sessions.connect, first)
+  return {
+    sessions,
+    ledger,
+    /** Waits until the store has rows that are acknowledged from now on. */
+    async untilBackedUp(host: RegionHost, skewMs: number): Promise<void> {
+      await ledger.commits(6)
+      const wantedMs = Date.now() + skewMs + BACKUP_EXACT_MS
+      await host.statusWhen(`the backup of ${cluster} has rows`, ({ clusters }) =>
+        clusters.some(({ name, backup }) => name === cluster && Date.parse(backup?.latest ?? '') > wantedMs),
+      )
+    },
+    /** Checks the ledger against the time that `region restore` has printed. @returns that time by the test's clock */
+    async check(host: RegionHost, output: string, skewMs: number): Promise<number> {
+      const [, time = ''] = new RegExp(`^${cluster} +(\\S+Z)$`, 'm').exec(output) ?? assert.fail(output)
+      const completeUntilMs = Date.parse(time) - skewMs - BACKUP_EXACT_MS
+      assert.ok(Math.min(...ledger.acknowledged.values()) < completeUntilMs, 'the backup has none of the rows')
+      using session = await sessions.connect(host)
+      await ledger.checkIn(session.query, { completeUntilMs })
+      return completeUntilMs + BACKUP_EXACT_MS
+    },
   }
 }

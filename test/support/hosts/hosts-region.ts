@@ -35,6 +35,10 @@ export class RegionHost {
     return (await this.machine.run([process.execPath, join(this.checkout, 'bin/borealis'), ...args], options)).trim()
   }
 
+  toString(): string {
+    return this.machine.name
+  }
+
   up(...args: readonly string[]): Promise<string> {
     return this.borealis('up', '--detach', ...this.#upArguments, ...args)
   }
@@ -51,7 +55,7 @@ export class RegionHost {
       last = JSON.stringify(status)
       return typeof status !== 'string' && isMet(status) && status
     }
-    return until(what, check, SETTLE_MS_MAX).catch((error) => assert.fail(`${error.message}\n${last}`))
+    return until(what, check, SETTLE_MS_MAX, () => last)
   }
 }
 

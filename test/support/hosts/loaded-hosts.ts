@@ -2,7 +2,7 @@
 import { after, afterEach, before, type TestContext } from 'node:test'
 import type { RegionStatus } from '../../../src/region/status/region-status.ts'
 import { whyNoMount } from '../filesystem/fuse-mounts.ts'
-import { HostsLedger } from './hosts-ledger.ts'
+import { type HostsLedger, startLedger } from './hosts-ledger.ts'
 import { HostsRegion, isComplete, type RegionHost } from './hosts-region.ts'
 import { networkProblem } from './network.ts'
 
@@ -27,7 +27,7 @@ export class LoadedHosts {
       this.region = await HostsRegion.create(machines)
       this.members = [this.region.host(1)]
       await (typeof demo === 'function' ? demo(this.region.host(1)) : this.region.host(1).up(...demo))
-      this.ledger = await HostsLedger.start(this.region.host(1))
+      this.ledger = await startLedger(this.region.host(1))
     })
     afterEach((context) => {
       const test = context as TestContext

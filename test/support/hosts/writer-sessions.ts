@@ -1,9 +1,11 @@
 /** Sessions of the master user with a cluster's writer, as clients on the hosts of a region open them: by name, and with TLS. */
+
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { isIP } from 'node:net'
 import { join } from 'node:path'
 import pg from 'pg'
+import { sessionOf } from '../../robustness/ledger.ts'
 import { MysqlClient } from '../engines/mysql-client.ts'
 import type { RegionHost } from './hosts-region.ts'
 
@@ -87,6 +89,12 @@ export class WriterSessions {
       query: async (text) => (await client.query(text)).rows.map(({ id }) => id),
       close: () => client.connection.stream.destroy(),
     }
+  }
+
+  /** Opens a session for the ledger. */
+  readonly connect = async (host: RegionHost) => {
+    const { query, close } = await this.open(host)
+    return sessionOf(async (sql) => (await query(sql)).map((id) => ({ id })), close)
   }
 
   /** Runs a statement in a session of its own. @see Session.query */

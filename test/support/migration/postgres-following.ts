@@ -1,4 +1,5 @@
 /** Single PostgreSQL instances as the sides of a migration, and a client that writes meanwhile. */
+
 import assert from 'node:assert/strict'
 import type pg from 'pg'
 import type { Channel, LocalServer, StepContext } from '../../../src/engine/interface/migration.ts'
@@ -7,8 +8,9 @@ import { POSTGRES_FOLLOWER } from '../../../src/engine/postgres/migration/follow
 import { detachSubscriptions } from '../../../src/engine/postgres/process/detach-subscriptions.ts'
 import { WriteGuard } from '../../../src/engine/postgres/write-guard/write-guard.ts'
 import { replicationName } from '../../../src/system/crypto/certificates.ts'
+import { Ledger, pgSession } from '../../robustness/ledger.ts'
 import { authority, engineHome, MASTER, PostgresInstance, VOLUME } from '../engines/postgres-instance.ts'
-import { pause, until } from '../harness/waiting.ts'
+import { until } from '../harness/waiting.ts'
 
 export const CONTEXT: StepContext = { signal: new AbortController().signal, onProgress: () => {} }
 
@@ -88,54 +90,8 @@ export const untilFollowing = (target: LocalServer, channel: Channel): Promise<b
 
 /** The table has no key, so that a commit that is applied twice shows. */
 export const ENTRIES = `
-CREATE TABLE public.entries (id serial, at timestamptz DEFAULT now(), amount float8 DEFAULT random());
+CREATE TABLE public.entries (id serial, entry int DEFAULT 0, at timestamptz DEFAULT now(), amount float8 DEFAULT random());
 ALTER TABLE public.entries REPLICA IDENTITY FULL`
 
-/** Inserts into `ENTRIES`, and reconnects after errors. */
-export class EntryWriter {
-  readonly #acknowledged: number[] = []
-  readonly #done: Promise<void>
-  #isStopped = false
-
-  constructor(connect: () => Promise<pg.Client>) {
-    this.#done = this.#run(connect)
-  }
-
-  async #run(connect: () => Promise<pg.Client>): Promise<void> {
-    let client: pg.Client | undefined
-    while (!this.#isStopped) {
-      try {
-        client ??= await connect()
-        this.#acknowledged.push(
-          (await client.query('INSERT INTO public.entries DEFAULT VALUES RETURNING id')).rows[0].id,
-        )
-      } catch {
-        await client?.end()
-        client = undefined
-        await pause(100)
-      }
-      await pause(5)
-    }
-    await client?.end()
-  }
-
-  async writesMore(): Promise<void> {
-    const wanted = this.#acknowledged.length + 10
-    await until('the client commits', () => this.#acknowledged.length >= wanted)
-  }
-
-  stop(): Promise<void> {
-    this.#isStopped = true
-    return this.#done
-  }
-
-  /** Asserts that no acknowledged commit is lost or doubled. */
-  check(rows: readonly Record<string, unknown>[]): void {
-    const ids = new Set(rows.map(({ id }) => id))
-    assert.equal(ids.size, rows.length)
-    assert.deepEqual(
-      this.#acknowledged.filter((id) => !ids.has(id)),
-      [],
-    )
-  }
-}
+export const writeEntries = (connect: () => Promise<pg.Client>): Ledger =>
+  new Ledger(async () => pgSession(await connect()), { table: 'public.entries', column: 'entry', pauseMs: 5 }).run()

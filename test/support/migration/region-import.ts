@@ -1,11 +1,11 @@
-/** An import of a `LedgerSource` into a real region. */
+/** An import of an `ImportSource` into a real region. */
 import assert from 'node:assert/strict'
 import { homeAt } from '../../../src/host/home/home.ts'
 import { hasEnded, type ImportStatus } from '../../../src/jobs/imports/import-status.ts'
 import { ask } from '../../../src/region/commands/control-socket.ts'
 import { pause, until } from '../harness/waiting.ts'
 import type { RegionHome } from '../region/region-home.ts'
-import { type LedgerSource, type Query, queryTarget } from './ledger-source.ts'
+import { type ImportSource, type Query, queryTarget } from './import-source.ts'
 
 /** Covers the recovery of both sides on a busy machine. */
 export const STAGE_MS_MAX = 180_000
@@ -15,10 +15,10 @@ const BEGUN_BYTES = 900_000
 
 export class RegionImport {
   readonly home: RegionHome
-  readonly source: LedgerSource
+  readonly source: ImportSource
   readonly name: string
 
-  constructor(home: RegionHome, source: LedgerSource, name: string) {
+  constructor(home: RegionHome, source: ImportSource, name: string) {
     this.home = home
     this.source = source
     this.name = name

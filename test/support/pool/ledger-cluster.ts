@@ -1,4 +1,4 @@
-/** A cluster with the table of `PooledLedger`, and the changes that its clients must survive. */
+/** A cluster with the table of `PooledClients`, and the changes that its clients must survive. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { connect } from 'node:net'
@@ -8,9 +8,9 @@ import { SPLIT_TAG } from '../../../src/records/proxies/proxy-tags.ts'
 import { MASTER } from '../global/global-database.ts'
 import { until } from '../harness/waiting.ts'
 import type { NetworkHost } from '../hosts/network.ts'
+import { CREATE_ENTRIES, type PooledClients } from './pooled-clients.ts'
 import { type Destination, type PooledCluster, SUBNETS, WAIT_MS_MAX } from './pooled-cluster.ts'
 import type { Driver, DriverSession, Login } from './pooled-drivers.ts'
-import { CREATE_ENTRIES, type PooledLedger } from './pooled-ledger.ts'
 
 export class LedgerCluster {
   readonly cluster: PooledCluster
@@ -70,14 +70,14 @@ export class LedgerCluster {
   }
 
   /** Starts clients on all endpoints of the proxy. */
-  async load(ledger: PooledLedger): Promise<void> {
+  async load(ledger: PooledClients): Promise<void> {
     const at = this.#host?.name ?? 'proxy'
     for (const mode of ['read-write', 'split'])
       await ledger.add(`${at}, ${mode}`, () => this.proxied(mode), 'statements', 'transactions')
     await ledger.add(`${at}, read-only`, () => this.proxied('read-only'), 'reads')
   }
 
-  async check(ledger: PooledLedger): Promise<void> {
+  async check(ledger: PooledClients): Promise<void> {
     using writer = await this.direct()
     await ledger.check(writer)
   }

@@ -1,10 +1,12 @@
 /** A source of either engine with a ledger under live writes, behind a network that tests can slow down and cut. */
+
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { createConnection } from 'mysql2/promise'
 import pg from 'pg'
 import { engineNamed } from '../../../src/engine/engines.ts'
 import type { SourceServer } from '../../../src/engine/interface/migration.ts'
+import { Ledger, sessionOf } from '../../robustness/ledger.ts'
 import { MysqlSource } from '../engines/mysql-source.ts'
 import { NetworkRelay } from '../faults/network-relay.ts'
 import { pause, until } from '../harness/waiting.ts'
@@ -87,24 +89,26 @@ export async function queryTarget(engine: Engine, login: TargetLogin, sql: strin
   return (await client.query(sql).finally(() => client.end())).rows
 }
 
-export class LedgerSource implements AsyncDisposable {
+export class ImportSource implements AsyncDisposable {
   readonly engine: Engine
   readonly server: Server
   readonly network = new NetworkRelay()
   /** The port that leads through `network`. */
   port = 0
-  readonly #acknowledged: number[] = []
-  #next = 1
-  #isWriting = false
-  #writing: Promise<void> | undefined
+  /** The table has no key, so a commit that is applied twice shows as two rows. */
+  readonly ledger = new Ledger(async () => sessionOf(this.server.query), {
+    column: 'entry',
+    insert: (id) => `INSERT INTO ledger VALUES (${id}); INSERT INTO padding (body) VALUES ('')`,
+    pauseMs: 150,
+  })
 
   private constructor(engine: Engine, server: Server) {
     this.engine = engine
     this.server = server
   }
 
-  static async start(engine: Engine): Promise<LedgerSource> {
-    const source = new LedgerSource(engine, await (engine === 'mysql' ? startMysql() : startPostgres()))
+  static async start(engine: Engine): Promise<ImportSource> {
+    const source = new ImportSource(engine, await (engine === 'mysql' ? startMysql() : startPostgres()))
     source.port = await source.network.forward(source.server.login.port)
     return source
   }
@@ -116,47 +120,26 @@ export class LedgerSource implements AsyncDisposable {
 
   /** Resolves after some commits. Writes continue until `stopWrites`. */
   async write(): Promise<void> {
-    const wanted = this.#acknowledged.length + 3
-    this.#isWriting = true
-    this.#writing ??= this.#write()
-    await until('the source commits', () => this.#acknowledged.length >= wanted)
+    await this.ledger.stop()
+    await this.ledger.run().commits(3)
   }
 
-  /** The ledger has no key, so a commit that is applied twice shows as two rows. */
-  async #write(): Promise<void> {
-    for (; this.#isWriting; await pause(150)) {
-      const entry = this.#next++
-      await this.server.query(`INSERT INTO ledger VALUES (${entry}); INSERT INTO padding (body) VALUES ('')`).then(
-        () => this.#acknowledged.push(entry),
-        () => {},
-      )
-    }
-  }
-
-  async stopWrites(): Promise<void> {
-    this.#isWriting = false
-    await this.#writing
-    this.#writing = undefined
+  stopWrites(): Promise<void> {
+    return this.ledger.stop()
   }
 
   /** Waits until a target has the latest acknowledged commit. */
   async untilApplied(target: Query, deadlineMs: number): Promise<void> {
-    const sql = `SELECT 1 FROM ledger WHERE entry = ${this.#acknowledged.at(-1)}`
-    const hasIt = async () => (await target(sql).catch(() => [])).length > 0 || pause(300).then(() => false)
+    const id = Math.max(...this.ledger.acknowledged.keys())
+    const hasIt = async () => (await this.ledger.isIn(target, id).catch(() => false)) || pause(300).then(() => false)
     await until('the target follows', hasIt, deadlineMs)
   }
 
   /** Checks that an open target has each acknowledged commit once, and continues the source's sequence. */
   async check(target: Query): Promise<void> {
-    const read = async (query: Query) => (await query('SELECT entry FROM ledger ORDER BY 1')).map(({ entry }) => entry)
-    const entries = await read(target)
-    assert.deepEqual(entries, await read(this.server.query))
-    assert.deepEqual(
-      entries.filter((each) => this.#acknowledged.includes(each as number)),
-      this.#acknowledged,
-    )
-    const count = 'SELECT count(*) AS n FROM padding'
-    assert.deepEqual(await target(count), await this.server.query(count))
+    await this.ledger.checkIn(target)
+    for (const sql of ['SELECT entry FROM ledger ORDER BY 1', 'SELECT count(*) AS n FROM padding'])
+      assert.deepEqual(await target(sql), await this.server.query(sql))
     await target(`INSERT INTO padding (body) VALUES ('after the cutover')`)
   }
 

@@ -1,7 +1,8 @@
 /** Clients that never reconnect or retry. Each has a setting and prepared statements, which every request depends on. */
+
 import assert from 'node:assert/strict'
-import { PATIENCE_MS } from '../global/global-database.ts'
-import { pause, until } from '../harness/waiting.ts'
+import { Ledger } from '../../robustness/ledger.ts'
+import { pause } from '../harness/waiting.ts'
 import type { Driver, DriverSession } from './pooled-drivers.ts'
 
 /** The table has no unique key, so that a write that is sent twice shows. */
@@ -11,24 +12,24 @@ export const CREATE_ENTRIES = ['CREATE TABLE entries (id int, mark int)', 'CREAT
 export type Work = 'statements' | 'transactions' | 'reads'
 
 interface Client {
-  readonly name: string
+  readonly work: Work
   readonly mark: number
   readonly session: DriverSession
-  rounds: number
 }
 
 /** A transaction is open for half of the time, so nearly every restart meets one. */
 const THINK_MS = 50
 
-export class PooledLedger implements Disposable {
-  static #nextId = 1
+export class PooledClients implements Disposable {
+  readonly ledger = new Ledger(async (name: string) => this.#clients.get(name)!.session, {
+    table: 'entries',
+    round: (name): Promise<void> => this.#round(name),
+    pauseMs: THINK_MS,
+    endsAtError: true,
+  })
   readonly #driver: Driver
-  readonly #clients: Client[] = []
-  readonly #errors: string[] = []
-  /** The marks of the acknowledged entries, by their ids. */
-  readonly #acknowledged = new Map<number, number>()
+  readonly #clients = new Map<string, Client>()
   readonly #longestMs = { writes: 0, reads: 0 }
-  #isStopped = false
 
   constructor(driver: Driver) {
     this.#driver = driver
@@ -37,21 +38,20 @@ export class PooledLedger implements Disposable {
   /** Starts one client for each kind of work. */
   async add(name: string, connect: () => Promise<DriverSession>, ...kinds: readonly Work[]): Promise<void> {
     for (const work of kinds) {
-      const client = { name: `${name}, ${work}`, mark: 100 + this.#clients.length, session: await connect(), rounds: 0 }
-      this.#clients.push(client)
+      const client = { work, mark: 100 + this.#clients.size, session: await connect() }
+      const label = `${name}, ${work} (${client.mark})`
+      this.#clients.set(label, client)
       await client.session.query(this.#driver.setMark(client.mark))
-      this.#run(client, work).catch((error) => this.#errors.push(`${client.name}: ${error}`))
+      this.ledger.runOn(label)
     }
   }
 
-  async #run(client: Client, work: Work): Promise<void> {
-    const kind = work === 'reads' ? work : 'writes'
-    for (; !this.#isStopped; client.rounds++) {
-      const startedMs = performance.now()
-      await (work === 'reads' ? this.#read(client) : this.#write(client, work === 'transactions'))
-      this.#longestMs[kind] = Math.max(this.#longestMs[kind], performance.now() - startedMs)
-      await pause(THINK_MS)
-    }
+  async #round(name: string): Promise<void> {
+    const client = this.#clients.get(name)!
+    const kind = client.work === 'reads' ? 'reads' : 'writes'
+    const startedMs = performance.now()
+    await (kind === 'reads' ? this.#read(client) : this.#write(name, client))
+    this.#longestMs[kind] = Math.max(this.#longestMs[kind], performance.now() - startedMs)
   }
 
   async #read({ session, mark }: Client): Promise<void> {
@@ -65,29 +65,25 @@ export class PooledLedger implements Disposable {
     await session.query('COMMIT')
   }
 
-  async #write({ session, mark }: Client, inTransaction: boolean): Promise<void> {
-    const id = PooledLedger.#nextId++
-    const marks = async () =>
+  async #write(name: string, { session, mark, work }: Client): Promise<void> {
+    const marks = async (id: number) =>
       (await session.execute('SELECT mark FROM entries WHERE id = ?', id)).map((row) => row.mark)
-    if (inTransaction) {
+    const insert = (id: number) => session.execute(`INSERT INTO entries VALUES (?, ${this.#driver.mark})`, id)
+    const transaction = async (id: number) => {
       await session.query('BEGIN')
-      assert.deepEqual(await marks(), [])
+      assert.deepEqual(await marks(id), [])
       await pause(THINK_MS / 2)
-    }
-    await session.execute(`INSERT INTO entries VALUES (?, ${this.#driver.mark})`, id)
-    if (inTransaction) {
+      await insert(id)
       await pause(THINK_MS / 2)
       await session.query('COMMIT')
     }
-    this.#acknowledged.set(id, mark)
-    assert.deepEqual(await marks(), [mark])
+    assert.deepEqual(await marks(await this.ledger.record(name, work === 'statements' ? insert : transaction)), [mark])
   }
 
   /** Resolves when each client has done more work. @throws AssertionError if one has had an error */
   async progress(): Promise<void> {
-    for (const { client, rounds } of this.#clients.map((client) => ({ client, rounds: client.rounds + 3 })))
-      await until(`${client.name} continues`, () => client.rounds >= rounds || this.#errors.length > 0, PATIENCE_MS)
-    assert.deepEqual(this.#errors, [])
+    await this.ledger.progress(...this.#clients.keys())
+    assert.deepEqual(this.ledger.errors, [])
   }
 
   /** Checks that no client notices a change. @returns the longest pauses, as a text */
@@ -100,17 +96,12 @@ export class PooledLedger implements Disposable {
     return `writes paused for ${Math.round(writes)} ms, reads for ${Math.round(reads)} ms`
   }
 
-  /** Checks that each acknowledged entry exists exactly once. */
   async check(writer: DriverSession): Promise<void> {
-    const acknowledged = [...this.#acknowledged]
-    const rows = Map.groupBy(await writer.query('SELECT id, mark FROM entries'), ({ id }) => id)
-    const wrong = acknowledged.filter(([id, mark]) => rows.get(id)?.length !== 1 || rows.get(id)?.[0]?.mark !== mark)
-    assert.notEqual(acknowledged.length, 0)
-    assert.deepEqual(wrong, [])
+    assert.notEqual(this.ledger.acknowledged.size, 0)
+    await this.ledger.checkIn(writer.query)
   }
 
   [Symbol.dispose](): void {
-    this.#isStopped = true
-    for (const { session } of this.#clients) session[Symbol.dispose]()
+    this.ledger[Symbol.dispose]()
   }
 }

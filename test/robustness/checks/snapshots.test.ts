@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { Author, type EntryOutcome, finalProblems, type Snapshot, snapshotProblems } from './ledger-history.ts'
+import type { Outcome } from './ledger.ts'
+import { Author, finalProblems, type Snapshot, snapshotProblems } from './snapshots.ts'
 
-const OUTCOMES: Readonly<Record<string, EntryOutcome>> = { c: 'committed', f: 'failed', u: 'unknown' }
+const OUTCOMES: Readonly<Record<string, Outcome>> = { c: 'committed', f: 'failed', u: 'unknown' }
 
 /** @param outcomes a letter for each entry */
 function author(id: number, outcomes: string): Author {
@@ -30,20 +31,8 @@ const only = (problems: readonly string[], pattern: RegExp): void => {
 }
 
 describe('the final ledger', () => {
-  it('must have acknowledged entries, must not have failed ones, and may have those with unknown outcome', () => {
-    assert.deepEqual(finalProblems([author(1, 'cfcu')], ledger({ 1: [0, 2, 3] })), [])
-    assert.deepEqual(finalProblems([author(1, 'cfcu')], ledger({ 1: [0, 2] })), [])
-    assert.deepEqual(finalProblems([author(1, 'fu')], ledger({})), [])
-  })
-
-  it('is reported if an acknowledged entry is missing', () => {
-    only(finalProblems([author(1, 'cc')], ledger({ 1: [0] })), /^lost: entry 1 of 1/)
-    only(finalProblems([author(1, 'cu')], ledger({})), /^lost: entry 0/)
-  })
-
-  it('is reported if it has an entry that failed or was never sent', () => {
-    only(finalProblems([author(1, 'cf')], ledger({ 1: [0, 1] })), /^phantom: entry 1 of 1 had failed/)
-    only(finalProblems([author(1, 'c')], ledger({ 1: [0, 1] })), /^phantom: entry 1 of 1 was never sent/)
+  it('is checked for each author', () => {
+    only(finalProblems([author(1, 'cfu'), author(2, 'cu')], ledger({ 1: [0] })), /^lost: entry 0 .*author 2/)
     only(finalProblems([], ledger({ 1: [0] })), /^phantom: there is no author 1/)
   })
 })

@@ -5,7 +5,7 @@
  * unknown outcome, because that may still be committed at any time. Every snapshot must therefore show a prefix of the
  * author's entries, without failed ones, and one number describes it.
  */
-export type EntryOutcome = 'committed' | 'failed' | 'unknown'
+import { ledgerProblems, type Outcome } from './ledger.ts'
 
 /** What a session saw with one query. */
 export interface Snapshot {
@@ -23,7 +23,7 @@ export interface Snapshot {
 
 export class Author {
   readonly id: number
-  readonly outcomes: EntryOutcome[] = []
+  readonly outcomes: Outcome[] = []
   #acknowledged = -1
 
   constructor(id: number) {
@@ -40,7 +40,7 @@ export class Author {
     return this.outcomes.push('unknown') - 1
   }
 
-  settle(entry: number, outcome: EntryOutcome): void {
+  settle(entry: number, outcome: Outcome): void {
     this.outcomes[entry] = outcome
     if (outcome === 'committed') this.#acknowledged = entry
   }
@@ -50,16 +50,10 @@ export class Author {
 export type FinalLedger = ReadonlyMap<number, ReadonlySet<number>>
 
 export function finalProblems(authors: readonly Author[], final: FinalLedger): string[] {
-  const problems: string[] = []
-  for (const { id, outcomes } of authors) {
-    const there = final.get(id) ?? new Set()
-    for (const [entry, outcome] of outcomes.entries()) {
-      if (outcome === 'committed' && !there.has(entry)) problems.push(`lost: entry ${entry} of ${id} was acknowledged`)
-      if (outcome === 'failed' && there.has(entry)) problems.push(`phantom: entry ${entry} of ${id} had failed`)
-    }
-    for (const entry of there)
-      if (entry >= outcomes.length) problems.push(`phantom: entry ${entry} of ${id} was never sent`)
-  }
+  const problems = authors.flatMap(({ id: author, outcomes }) => {
+    const history = { writes: outcomes.map((outcome, id) => ({ id, outcome })), nextId: outcomes.length }
+    return ledgerProblems(history, [...(final.get(author) ?? [])]).map((text) => `${text} (author ${author})`)
+  })
   const known = new Set(authors.map(({ id }) => id))
   for (const id of final.keys()) if (!known.has(id)) problems.push(`phantom: there is no author ${id}`)
   return problems
