@@ -1,4 +1,5 @@
 /** Waits for long-running operations of the API, and prints each change of status. */
+
 import { setTimeout as pause } from 'node:timers/promises'
 import type { DBCluster, DBClusterSnapshot, DBInstance, ExportTask, GlobalCluster, RDS } from '@aws-sdk/client-rds'
 import type { Home } from '../../host/home/home.ts'
@@ -8,6 +9,12 @@ import { print } from '../output/print.ts'
 
 /** Each poll takes the API about a millisecond. */
 const POLL_MS = 200
+
+/** The region's status takes much longer than a poll. */
+const PROBLEM_EVERY_MS = 2000
+
+/** Matches the errors of apt, npm and conda in `src/engine/packages`, which have retried their downloads already. */
+const NOT_INSTALLED = /\b(?:cannot be|is not) installed\b/
 
 /** An instance does not leave these statuses without the user's help. */
 const FAILED_STATUSES: ReadonlySet<string> = new Set(['failed', 'incompatible-parameters'])
@@ -72,9 +79,21 @@ async function failureReason(home: Home, instance: string): Promise<string> {
   return instances.find(({ name }) => name === instance)?.reason ?? 'its engine crashes repeatedly'
 }
 
-/** Waits until all are available. @throws UserError when one of them fails or is deleted */
+/** Prints why the region retries a step of the instance's cluster. @throws UserError if the engine cannot be installed */
+async function checkRetries(home: Home, name: string, progress: Progress): Promise<void> {
+  const status = await ask(home, 'status', {}).catch(() => undefined)
+  const { cluster, reason } = status?.instances.find((each) => each.name === name) ?? {}
+  const waits = status?.clusters.find((each) => each.name === cluster)?.waiting ?? []
+  const problem = waits.find((wait) => wait.problem && wait.for.split(/[ ,]/).includes(name))?.problem
+  const final = [problem, reason].find((text) => NOT_INSTALLED.test(text ?? ''))
+  if (final) throw new UserError(`instance ${name} cannot start: ${final}; the region retries until you delete it`)
+  if (problem) progress.print(`retrying ${name}`, problem)
+}
+
+/** Waits until all are available. @throws UserError when one of them fails, cannot get its engine, or is deleted */
 export async function waitForInstances(home: Home, rds: RDS, names: readonly string[]): Promise<void> {
   const progress = new Progress()
+  const checkedMs = new Map<string, number>()
   const check = async (name: string): Promise<true | undefined> => {
     const instance = await findInstance(rds, name)
     if (instance === undefined) throw new UserError(`instance ${name} was deleted by another command`)
@@ -82,7 +101,12 @@ export async function waitForInstances(home: Home, rds: RDS, names: readonly str
     progress.print(`instance ${name}`, status)
     if (FAILED_STATUSES.has(status))
       throw new UserError(`instance ${name} is ${status}: ${await failureReason(home, name)}`)
-    return status === 'available' || undefined
+    if (status === 'available') return true
+    if (performance.now() - checkedMs.getOrInsert(name, performance.now()) > PROBLEM_EVERY_MS) {
+      await checkRetries(home, name, progress)
+      checkedMs.delete(name)
+    }
+    return undefined
   }
   await Promise.all(names.map((name) => poll(home, () => check(name))))
 }
@@ -215,8 +239,6 @@ export async function waitForExport(rds: RDS, name: string): Promise<ExportTask>
   }
 }
 
-/** The region's status takes much longer than a poll. */
-const PROBLEM_EVERY_MS = 2000
 let problemAtMs = 0
 
 /** The region continues to try, so the command waits. */

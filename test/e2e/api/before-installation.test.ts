@@ -1,17 +1,26 @@
 // e2e: always
-/** A region in which no engine is installed answers requests about parameters without installing one. */
+/** A region in which no engine is installed answers requests about parameters without installing one, and reports a failed download. */
+
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { mkdirSync, readdirSync, unlinkSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import { it } from 'node:test'
+import { findCondaClient } from '../../../src/engine/packages/conda-forge.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
 
-it('parameter groups can be changed before their engine is installed', async () => {
+it('parameter groups can be changed before their engine is installed', async (t) => {
   await using home = await RegionHome.make(['--no-demo', '--copies', '1'])
   const engines = join(home.root, 'engines')
   unlinkSync(engines)
   mkdirSync(engines)
   home.environment.BOREALIS_MYSQL = ''
+  // Downloads fail, as this proxy closes each connection.
+  await using proxy = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1')
+  await once(proxy, 'listening')
+  const url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`
+  Object.assign(home.environment, { http_proxy: url, https_proxy: url, no_proxy: '', NO_PROXY: '' })
   await home.up()
   await home.api(async (rds) => {
     const families = new Set<string>()
@@ -39,4 +48,21 @@ it('parameter groups can be changed before their engine is installed', async () 
     }
   })
   assert.deepEqual(readdirSync(engines), [])
+
+  const skip = findCondaClient() === undefined && 'micromamba is not installed'
+  await t.test('and a download that cannot work ends cluster create with its reason', { skip }, async () => {
+    const { status, output } = await home.borealis(
+      'cluster',
+      'create',
+      'shop',
+      '--engine',
+      'mysql',
+      '--engine-version',
+      '8.0',
+      '--readers',
+      '1',
+    )
+    assert.equal(status, 1, output)
+    assert.match(output, /shop-1 cannot start: .*conda-forge cannot be reached/)
+  })
 })
