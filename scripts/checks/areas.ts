@@ -24,6 +24,7 @@ export const AREA_SOURCES: Readonly<Record<string, readonly string[]>> = {
   pool: ['**/{pool,pools,pooling}', 'engine/mysql/stored-programs'],
   postgres: ['engine/postgres'],
   proxy: ['gateway', 'ipc', 'proxy', 'host/relay', 'engine/*/wire'],
+  robustness: ['cluster', 'host', 'instance', 'jobs', 'volume'],
   security: ['**/network', '**/logins', 'services/{certificates,iam}', 'system/sandbox'],
   serverless: ['**/{pause,pausing}', 'services/auto-scaling'],
   storage: ['protocol', 'storage', 'volume'],

@@ -78,6 +78,8 @@ export class Inputs {
     if (SIMULATOR_RESULTS.includes(name))
       return this.hashOf([...this.#paths.filter((path) => /^sim\/.*\.ts$/.test(path)), ...skips])
     // The other stages are short, and some of their tests read the whole repository.
-    return /^test\/(e2e|external)\//.test(name) ? this.hashOf([...name.split(' '), ...skips]) : this.#everything
+    return /^test\/(e2e|external|robustness\/scenarios)\//.test(name)
+      ? this.hashOf([...name.split(' '), ...skips])
+      : this.#everything
   }
 }

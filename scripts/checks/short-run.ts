@@ -5,7 +5,7 @@ export const SMOKE = [
   'test/e2e/mysql/mysql-region.test.ts',
   'test/e2e/cluster/cluster.test.ts',
   'test/e2e/storage/kill.test.ts',
-  'test/e2e/hosts/three-hosts.test.ts',
+  'test/robustness/scenarios/three-hosts.test.ts',
 ]
 
 /** The unit and integration tests that only `--all` runs, as they are slow. */

@@ -1,4 +1,4 @@
-// e2e: if-time
+// e2e: always
 /**
  * Injects random faults into a cluster with readers under load. No acknowledged change may be lost, no other may appear, and
  * all sessions must see what docs/use/readers.md guarantees. `mysql-chaos.test.ts` has the long form.

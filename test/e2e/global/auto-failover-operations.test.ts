@@ -1,15 +1,15 @@
 // e2e: release, alone
 /** A global cluster with automatic failover through local failures, its lag limit, manual role changes and waivers. */
+
 import assert from 'node:assert/strict'
-import { describe } from 'node:test'
+import { after, before, describe, it, type TestContext } from 'node:test'
+import { WITNESS, WitnessedDatabase } from '../../robustness/topologies/witnessed-database.ts'
 import { launchChromium } from '../../support/console/chromium.ts'
 import { ConsoleTab } from '../../support/console/console-tab.ts'
 import { GLOBAL, PATIENCE_MS, POSTGRES, type Side } from '../../support/global/global-database.ts'
 import { succeeds } from '../../support/global/paired-regions.ts'
-import { WITNESS } from '../../support/global/witnessed-database.ts'
 import { until } from '../../support/harness/waiting.ts'
 import { clusterEvents } from '../../support/region/cluster-events.ts'
-import { witnessedTests } from './auto-failover-suite.ts'
 
 async function refuses({ home }: Side, command: string, options: string, message: RegExp): Promise<void> {
   const { status, output } = await home.borealis('global', command, GLOBAL, ...options.split(' '))
@@ -21,7 +21,21 @@ const untilFenced = ({ home, cluster }: Side) =>
   until('the writer has ended', async () => (await home.writer(cluster)).enginePid === null, PATIENCE_MS)
 
 describe('a global cluster with a witness', () => {
-  const test = witnessedTests(POSTGRES)
+  let shared: WitnessedDatabase
+  let isIntact = true
+  before(async () => {
+    shared = await WitnessedDatabase.create(POSTGRES)
+    await shared.regions.explaining(() => shared.start())
+  })
+  after(() => shared?.[Symbol.asyncDispose]())
+  /** Each test continues with the state of the previous one. */
+  const test = (title: string, body: (world: WitnessedDatabase, context: TestContext) => Promise<void>) =>
+    void it(title, async (context) => {
+      if (!isIntact) return context.skip('an earlier test has failed')
+      isIntact = false
+      await shared.regions.explaining(() => body(shared, context))
+      isIntact = true
+    })
 
   test('shows its settings in the status and the console', async (world) => {
     const { primary, secondary } = world.database

@@ -5,8 +5,6 @@
 
 import assert from 'node:assert/strict'
 import type { Ledger } from '../../robustness/ledger.ts'
-import { pause, until } from '../harness/waiting.ts'
-import type { OrdinaryUser } from '../security/ordinary-user.ts'
 import {
   GLOBAL,
   GlobalDatabase,
@@ -16,10 +14,12 @@ import {
   type Side,
   startLedger,
   type TestEngine,
-} from './global-database.ts'
-import { PairedRegions, succeeds } from './paired-regions.ts'
-import type { RegionFault } from './region-faults.ts'
-import { REGION_NAMES, type RegionName, ThreeRegions } from './three-regions.ts'
+} from '../../support/global/global-database.ts'
+import { PairedRegions, succeeds } from '../../support/global/paired-regions.ts'
+import { REGION_NAMES, type RegionName, ThreeRegions } from '../../support/global/three-regions.ts'
+import { pause, until } from '../../support/harness/waiting.ts'
+import type { OrdinaryUser } from '../../support/security/ordinary-user.ts'
+import type { Topology } from '../scenario.ts'
 
 export const WITNESS = 'local-3'
 const ROUND_TRIP_MS = 80
@@ -28,19 +28,10 @@ const ATTEMPT_MS = 400
 /** A takeover would have begun this long after the lease. */
 const BEYOND_LEASE_MS = 5000
 
-export interface Takeover {
-  /** The time from the fault to the first commit through the global writer endpoint in the new primary. */
-  readonly writesAfterMs: number
-  /** The time from the old primary's last commit to the new one's first. */
-  readonly marginMs: number
-  /** The number of acknowledged commits that only the clone has. */
-  readonly unshipped: number
-}
-
-export class WitnessedDatabase implements AsyncDisposable {
+export class WitnessedDatabase implements Topology {
   readonly regions: ThreeRegions
   readonly database: GlobalDatabase
-  readonly leaseMs: number
+  readonly leaseMs = 20_000
   /** false lets a cluster become idle. */
   clientsConnect = true
   readonly #loads = new Map<Side, Ledger>()
@@ -49,27 +40,37 @@ export class WitnessedDatabase implements AsyncDisposable {
   /** Commits that were found in a clone. */
   readonly #unshipped = new Set<number>()
 
-  private constructor(regions: ThreeRegions, engine: TestEngine, leaseMs: number) {
+  private constructor(regions: ThreeRegions, engine: TestEngine) {
     this.regions = regions
     this.database = new GlobalDatabase(new PairedRegions(regions.home('local-1'), regions.home('local-2')), engine)
-    this.leaseMs = leaseMs
   }
 
-  static async start(engine: TestEngine, leaseMs: number, user?: OrdinaryUser): Promise<WitnessedDatabase> {
+  static async create(engine: TestEngine, user?: OrdinaryUser): Promise<WitnessedDatabase> {
     const upArguments = ['--no-demo', '--memory-mib', '256', '--copies', '1']
     const regions = await ThreeRegions.start(upArguments, ROUND_TRIP_MS, ownDnsAddress, user)
-    return new WitnessedDatabase(regions, engine, leaseMs)
+    return new WitnessedDatabase(regions, engine)
   }
 
-  /** Creates the clusters, and turns automatic failover on under load. @returns the output of that command */
-  async create(): Promise<string> {
+  /** Creates the clusters, and turns automatic failover on under load. */
+  async start(): Promise<void> {
     const { primary, secondary } = this.database
     for (const { home } of [primary, secondary]) await succeeds(home, 'failure-detection', 'shared')
     await this.database.create()
     const ca = await succeeds(primary.home, 'global', 'authorities')
     for (const side of [primary, secondary]) this.#loads.set(side, this.#directLoad(side, ca))
     this.#primaries.push(primary.region)
-    return this.modify('--witness', WITNESS, '--auto-failover', '--lease', `${this.leaseMs / 1000}s`)
+    assert.match(
+      await this.modify('--witness', WITNESS, '--auto-failover', '--lease', `${this.leaseMs / 1000}s`),
+      /stops writing/,
+    )
+  }
+
+  recovered(): Promise<unknown> {
+    return this.database.untilConnected()
+  }
+
+  logs(): string {
+    return REGION_NAMES.map((name) => `${name}:\n${this.regions.home(name).logs()}`).join('\n')
   }
 
   modify(...options: readonly string[]): Promise<string> {
@@ -156,11 +157,15 @@ export class WitnessedDatabase implements AsyncDisposable {
     await this.untilProtected()
     const { home, cluster } = this.database.primary
     const { enginePid } = await home.writer(cluster)
-    {
-      await using _ = await begin()
-      await this.outlastLease()
-      await this.loadOn().commits()
-    }
+    const disturbance = await begin()
+    await this.assertKeepsWriter(enginePid, () => disturbance?.[Symbol.asyncDispose]())
+  }
+
+  async assertKeepsWriter(enginePid: number | null, heal: () => unknown): Promise<void> {
+    const { home, cluster } = this.database.primary
+    await this.outlastLease()
+    await this.loadOn().commits()
+    await heal()
     await this.assertIntact()
     assert.equal((await home.writer(cluster)).enginePid, enginePid)
   }
@@ -174,27 +179,6 @@ export class WitnessedDatabase implements AsyncDisposable {
     await this.loadOn(this.database.secondary).commits(1)
     this.database.swapRoles()
     this.#primaries.push(this.database.primary.region)
-  }
-
-  /** Lets the primary's region fail until the secondary has taken over, and then rejoin. */
-  async failOver(fault: RegionFault): Promise<Takeover> {
-    await this.untilProtected()
-    const { primary: old, secondary: next } = this.database
-    await using throughEndpoint = this.database.load(next, 1)
-    await throughEndpoint.commits()
-    let writesAfterMs: number
-    {
-      await using _ = await fault(this.regions, this.regionOf('primary'))
-      const failedAtMs = Date.now()
-      await this.untilTakenOver()
-      await throughEndpoint.commits(1)
-      writesAfterMs = Date.now() - failedAtMs
-      await this.loadOn().commits()
-    }
-    const unshipped = await this.untilRejoined(throughEndpoint)
-    await using fromOldRegion = this.database.load(old, 1)
-    await fromOldRegion.commits(1)
-    return { writesAfterMs, marginMs: this.assertOneWriter(), unshipped }
   }
 
   /** Waits until the old primary follows, and checks and deletes its clone. @returns the number of commits that only this had */
