@@ -1,4 +1,4 @@
-// e2e: if-time
+// e2e: always
 /** The access of clients, and the exchange of names between a cluster and its clone (docs/spec/access.md). */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'

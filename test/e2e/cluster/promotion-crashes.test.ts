@@ -1,4 +1,4 @@
-// e2e: if-time
+// e2e: always
 /**
  * Kills a process at a step of a promotion in place, under load: no acknowledged commit may be lost, and no page be damaged.
  * `BOREALIS_PROMOTIONS=300` tries every process at every step several times.

@@ -1,4 +1,4 @@
-// e2e: if-time, alone
+// e2e: always, alone
 /** A reader becomes the writer without a restart. `promotion-crashes.test.ts` interrupts that. */
 import assert from 'node:assert/strict'
 import { readFile, writeFile } from 'node:fs/promises'

@@ -1,4 +1,4 @@
-// e2e: release
+// e2e: always
 /** A cross-region etcd on slow links loses disks and regions, and is removed at last. */
 import assert from 'node:assert/strict'
 import { cpSync, globSync, lstatSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: if-time
+// e2e: always
 /** Real members of etcd with a small quota, and the upkeep of each manager with an injected clock. */
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'

@@ -1,9 +1,10 @@
 // e2e: always
 /** A MySQL cluster with several writers. `test/e2e/multi-master/multi-master-kills.test.ts` and `test/e2e/multi-master/multi-master-features.test.ts` do more. */
+
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
-import { printedSeed } from '../../support/harness/waiting.ts'
+import { pause, printedSeed } from '../../support/harness/waiting.ts'
 import { hasNumber, MultiMasterCluster, RECOVERY_MS_MAX } from '../../support/region/multi-master-cluster.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
 
@@ -95,6 +96,16 @@ describe('a multi-master cluster', { skip: (await mysqlProblem()) ?? false }, ()
       /does not support .* SERIALIZABLE/,
     )
     assert.match((await home.borealis('failover', 'shop')).output, /all its instances are writers/)
+  })
+
+  it('has the commits of all writers in a snapshot, also while one of them lags', async () => {
+    const blocker = await shop.connect(A)
+    await blocker.query('LOCK TABLES shop.orders READ')
+    await shop.run(B, 'INSERT INTO shop.orders (n) VALUES (-7)')
+    await Promise.all([shop.borealis('snapshot', 'create', 'shop', 'kept'), pause(4000).then(() => blocker.drop())])
+    await shop.borealis('snapshot', 'restore', 'kept', 'copy')
+    assert.match(await shop.borealis('mysql', 'copy', '-BNe', 'SELECT min(n) FROM shop.orders'), /^-7$/m)
+    await home.deleteCluster('copy')
   })
 
   it('loses nothing under load, when the schema changes and all servers are killed at once', async () => {

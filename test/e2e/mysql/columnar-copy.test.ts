@@ -1,4 +1,4 @@
-// e2e: if-time
+// e2e: always
 /** The columnar copies of a writer and a reader equal their servers. The long form is `--snapshots 1000`; `--version 8.4` chooses a server. */
 import assert from 'node:assert/strict'
 import { readdirSync, readFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: if-time
+// e2e: always
 /**
  * Tests the recovery of PostgreSQL from a few LSNs and crashes. These programs test many:
  *

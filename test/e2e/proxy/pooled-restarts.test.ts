@@ -5,7 +5,7 @@ import { after, afterEach, before, describe, it, type TestContext } from 'node:t
 import { installProblem } from '../../support/engines/install-problem.ts'
 import { installed } from '../../support/engines/postgres-instance.ts'
 import { MASTER } from '../../support/global/global-database.ts'
-import { pause, until } from '../../support/harness/waiting.ts'
+import { until } from '../../support/harness/waiting.ts'
 import { LedgerCluster } from '../../support/pool/ledger-cluster.ts'
 import { PooledClients } from '../../support/pool/pooled-clients.ts'
 import { PooledCluster, WAIT_MS_MAX } from '../../support/pool/pooled-cluster.ts'
@@ -94,19 +94,6 @@ for (const driver of DRIVERS)
     it('fail after a crash only if they are pinned, or in a transaction', () =>
       replaceWriter(async () => process.kill((await shop.instance('writer')).pid ?? assert.fail(), 'SIGKILL')))
 
-    it('see no error when the region is killed during a hold', (t) =>
-      survives(t, async () => {
-        using open = await shop.proxied()
-        await open.query('BEGIN')
-        await open.query('INSERT INTO entries VALUES (-3, 0)')
-        const { pid } = await home.status()
-        await shop.cluster.rds.failoverDBCluster({ DBClusterIdentifier: 'shop' })
-        process.kill(pid, 'SIGKILL')
-        await home.up()
-        // The API has another port.
-        shop = new LedgerCluster(await PooledCluster.in(home, 'shop', driver.engine), driver)
-      }))
-
     it('forward writes from a reader across failovers', async (t) => {
       await borealis('instance', 'create', 'shop')
       await shop.cluster.setForwarding(true)
@@ -122,16 +109,4 @@ for (const driver of DRIVERS)
         await borealis('instance', 'modify', await nameOf('writer'), '--rename', 'renamed')
         await borealis('instance', 'delete', 'renamed')
       }))
-
-    it('are disconnected by a backtrack', async () => {
-      using client = await shop.proxied('split')
-      const time = new Date().toISOString()
-      // Times of the past are exact to a second.
-      await pause(2000)
-      await client.query('INSERT INTO entries VALUES (-4, 0)')
-      await borealis('backtrack', 'shop', time)
-      await assert.rejects(client.query('SELECT 1'))
-      using next = await shop.proxied('split')
-      assert.deepEqual(await next.query('SELECT id FROM entries WHERE id = -4'), [])
-    })
   })

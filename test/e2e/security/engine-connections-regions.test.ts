@@ -1,4 +1,4 @@
-// e2e: if-time
+// e2e: always
 /** Network isolation without root, between accounts, for MySQL, and where the broker is not available. */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'

@@ -1,3 +1,5 @@
+// e2e: if-time
+/** The life of a blue/green deployment through AWS's SDK, under writes that go directly and through a DB proxy. */
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it, type TestContext } from 'node:test'
 import {

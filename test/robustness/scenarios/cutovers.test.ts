@@ -1,3 +1,5 @@
+// e2e: always
+/** The short form of `job-kills.test.ts`: the region is killed just before and after the decision of each cutover. */
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { PG_DRIVER } from '../../support/pool/pooled-drivers.ts'
 import { atFailpoints, delayReplication, killRegion } from '../faults/failpoints.ts'

@@ -1,3 +1,5 @@
+// e2e: release
+/** Kills the region or a writer in each stage of a deployment, and in each stage of an import's cutover. */
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { DRIVERS, suiteOptions } from '../../support/pool/pooled-drivers.ts'
 import { atFailpoints, killRegion, killWriter } from '../faults/failpoints.ts'

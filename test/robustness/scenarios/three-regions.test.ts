@@ -1,3 +1,5 @@
+// e2e: always, alone
+/** The short form of `region-faults.test.ts`. The old primary's own clients reach it until its lease ends. */
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { POSTGRES } from '../../support/global/global-database.ts'
 import { regionFault } from '../faults/regions.ts'
