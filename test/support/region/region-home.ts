@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import type { RDS } from '@aws-sdk/client-rds'
@@ -209,7 +209,7 @@ export class RegionHome implements AsyncDisposable {
 
   logs(): string {
     const folder = join(this.root, 'logs')
-    return readdirSync(folder)
+    return (existsSync(folder) ? readdirSync(folder) : [])
       .map((name) => `${name}:\n${readFileSync(join(folder, name), 'utf8')}`)
       .join('\n')
   }
