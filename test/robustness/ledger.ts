@@ -31,8 +31,8 @@ export interface LedgerOptions<Client> {
   /** A table without a unique key also shows a write that was applied twice. */
   readonly table?: string
   readonly column?: string
-  /** Default: an `INSERT` of that column alone. */
-  insert?(id: number): string
+  /** The statements of one write. Default: an `INSERT` of that column alone. */
+  insert?(id: number): string | readonly string[]
   /** Replaces the single insert that a client repeats. It calls `record` for its writes. */
   round?(client: Client): Promise<void>
   readonly pauseMs?: number
@@ -128,7 +128,10 @@ export class Ledger<Client = void> implements Disposable, AsyncDisposable {
 
   async #round(client: Client, session: Session): Promise<void> {
     const { table, column, round, insert = (id) => `INSERT INTO ${table} (${column}) VALUES (${id})` } = this.#options
-    await (round?.(client) ?? this.record(client, (id) => session.query(insert(id))))
+    const commit = async (id: number): Promise<void> => {
+      for (const statement of [insert(id)].flat()) await session.query(statement)
+    }
+    await (round?.(client) ?? this.record(client, commit))
     this.#rounds.set(client, (this.#rounds.get(client) ?? 0) + 1)
   }
 

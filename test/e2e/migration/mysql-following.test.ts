@@ -127,7 +127,7 @@ describe('a MySQL cluster that follows another', { skip: await mysqlProblem() },
           [green, blue],
         ] as const
       ).entries()) {
-        await using load = writeLedger(() => connect(source), turn * 1_000_000)
+        await using load = writeLedger(() => connect(source))
         await run(
           source,
           `${INSERT_ODD_VALUES}; CREATE USER user${turn} IDENTIFIED BY 'secret'; GRANT SELECT ON *.* TO user${turn};
@@ -140,7 +140,10 @@ describe('a MySQL cluster that follows another', { skip: await mysqlProblem() },
         await target.restartAs({})
         assert.deepEqual(await differencesOf(target, channel), [])
         assert.deepEqual(await migration.check(target.local, source.local.version), [])
-        assert.deepEqual(load.errors, [])
+        assert.deepEqual(
+          load.errors.filter(({ text }) => text.startsWith('ER_')),
+          [],
+        )
 
         await follower.catchUp(target.local, channel, stepContext())
         await source.setAccess('closed')

@@ -98,7 +98,10 @@ describe('imports of MySQL servers', { skip: await mysqlProblem() }, () => {
       const busy = await follower.activity(local, channel)
       await followMore(target, channel, load)
       await load.stop()
-      assert.deepEqual(load.errors, [])
+      assert.deepEqual(
+        load.errors.filter(({ text }) => text.startsWith('ER_')),
+        [],
+      )
 
       const quiet = await follower.activity(local, channel)
       assert.notEqual(quiet.mark, busy.mark)

@@ -1,11 +1,12 @@
 /** Runs MySQL's migration steps on single servers, as the jobs of a region do. */
+
 import assert from 'node:assert/strict'
 import type { Channel, Dump, Finding, StepContext } from '../../../src/engine/interface/migration.ts'
 import { MYSQL_IMPORTER } from '../../../src/engine/mysql/migration/copy/importer.ts'
 import { MYSQL_FOLLOWER } from '../../../src/engine/mysql/migration/follow/follower.ts'
-import { until } from '../harness/waiting.ts'
+import type { Ledger } from '../../robustness/ledger.ts'
 import type { MysqlInstance } from './mysql-instance.ts'
-import { APP_LOGIN, type LedgerLoad } from './mysql-traps.ts'
+import { APP_LOGIN } from './mysql-traps.ts'
 import { engineHome } from './postgres-instance.ts'
 
 const STEP_MS_MAX = 180_000
@@ -18,9 +19,8 @@ export const textOf = (findings: readonly Finding[]): string =>
   findings.map(({ is, text }) => `${is}: ${text}`).join('\n')
 
 /** Waits for more commits, and until the target has them. */
-export async function followMore(target: MysqlInstance, channel: Channel, load: LedgerLoad): Promise<void> {
-  const wanted = load.acknowledged.length + 10
-  await until('more commits', () => load.acknowledged.length > wanted, STEP_MS_MAX)
+export async function followMore(target: MysqlInstance, channel: Channel, load: Ledger): Promise<void> {
+  await load.commits(10)
   await MYSQL_FOLLOWER.catchUp(target.local, channel, stepContext())
 }
 
@@ -43,13 +43,13 @@ export async function loadDump(
 }
 
 /** Checks that no acknowledged entry is missing, and that no change or trigger has run twice. */
-export async function checkLedger(target: MysqlInstance, { acknowledged }: LedgerLoad): Promise<void> {
+export async function checkLedger(target: MysqlInstance, load: Ledger): Promise<void> {
   const [ledger, ...others] = await Promise.all(
     ['id FROM shop_main.ledger', 'entry FROM shop_main.audit', 'entry FROM shop_main.keyless'].map(async (each) =>
       (await target.run(`SELECT ${each} ORDER BY 1`)).split('\n').map(Number),
     ),
   )
-  assert.deepEqual(new Set(acknowledged).difference(new Set(ledger)), new Set())
+  await load.checkIn(async () => ledger!.map((id) => ({ id })))
   assert.deepEqual(others, [ledger, ledger])
 }
 

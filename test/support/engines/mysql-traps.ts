@@ -1,6 +1,7 @@
 /** A MySQL database with everything that a plain dump and replication get wrong, and a load for it. */
+
 import type { Connection } from 'mysql2/promise'
-import { pause } from '../harness/waiting.ts'
+import { Ledger, sessionOf } from '../../robustness/ledger.ts'
 
 /** Has privileges on `shop_main` only by a wildcard. */
 export const APP_LOGIN = { name: 'app', password: 'app-Passw0rd' }
@@ -71,45 +72,18 @@ export const MYSQL_8_TRAPS = `
 export const RDS_HEARTBEAT = `SET SESSION binlog_format = STATEMENT;
   INSERT INTO mysql.rds_heartbeat2 VALUES (1, 1) ON DUPLICATE KEY UPDATE value = value + 1`
 
-export interface LedgerLoad extends AsyncDisposable {
-  /** The ids in `shop_main.ledger` whose commits were acknowledged. */
-  readonly acknowledged: readonly number[]
-  /** The errors of statements, without lost connections. */
-  readonly errors: readonly string[]
-  stop(): Promise<void>
-}
-
-/** Commits entries until it is stopped, and reconnects after errors. Transactions write their tables in both orders. */
-export function writeLedger(connect: () => Promise<Connection>, firstId = 1): LedgerLoad {
-  const acknowledged: number[] = []
-  const errors: string[] = []
-  let nextId = firstId
-  let isStopped = false
-  async function write(): Promise<void> {
-    let connection: Connection | undefined
-    while (!isStopped) {
-      const id = nextId++
-      const inserts = [`ledger VALUES (${id})`, `keyless VALUES (${id}, ${id} / 7e0)`]
-      try {
-        connection ??= await connect()
-        await connection.query('BEGIN')
-        for (const each of id % 2 ? inserts : inserts.reverse()) await connection.query(`INSERT shop_main.${each}`)
-        await connection.query('COMMIT')
-        acknowledged.push(id)
-      } catch (error) {
-        if ((error as { sqlState?: string }).sqlState) errors.push(String(error))
-        connection?.destroy()
-        connection = undefined
-        await pause(300)
-      }
-      await pause(30)
-    }
-    connection?.destroy()
+/** Starts two clients, whose transactions write their tables in both orders. */
+export function writeLedger(connect: () => Promise<Connection>): Ledger {
+  const insert = (id: number): string[] => {
+    const inserts = [`ledger VALUES (${id})`, `keyless VALUES (${id}, ${id} / 7e0)`].map(
+      (each) => `INSERT shop_main.${each}`,
+    )
+    return ['BEGIN', ...(id % 2 ? inserts : inserts.reverse()), 'COMMIT']
   }
-  const writers = Promise.all([write(), write()])
-  async function stop(): Promise<void> {
-    isStopped = true
-    await writers
-  }
-  return { acknowledged, errors, stop, [Symbol.asyncDispose]: stop }
+  const open = (connection: Connection) =>
+    sessionOf(
+      (sql) => connection.query(sql).then(() => []),
+      () => connection.destroy(),
+    )
+  return new Ledger(() => connect().then(open), { table: 'shop_main.ledger', insert, pauseMs: 30 }).run(2)
 }
