@@ -21,11 +21,11 @@ const UPGRADES = [
 
 /** The instances that the release has left must keep running. */
 async function assertRefusedWithoutEtcd(home: RegionHome): Promise<void> {
-  const before = home.processes('supervisor')
+  const before = home.processes('instance-main.')
   const { status, output } = await home.borealisThrough(['env', 'BOREALIS_ETCD=/missing'], 'up', '--detach')
   assert.equal(status, 1)
   assert.match(output, /cannot be upgraded, as its multi-region DSQL clusters need etcd/)
-  assert.deepEqual(home.processes('supervisor'), before)
+  assert.deepEqual(home.processes('instance-main.'), before)
 }
 
 for (const { order, stop } of UPGRADES)
