@@ -67,7 +67,7 @@ it('all hosts check the backup store, and verify backups after a takeover', {
     console.log('three hosts')
 
     // A standby loses its credentials, which nothing but the periodic check notices.
-    assert.match(await third.borealis('down'), /^continuous backups are complete up to \d/m)
+    await third.borealis('down')
     configure(third, { AWS_SECRET_ACCESS_KEY: 'wrong' })
     await third.up()
     const states = (wanted: string) =>

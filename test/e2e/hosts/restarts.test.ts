@@ -28,7 +28,9 @@ it('URLs and backups survive the restart of a host', { skip: whyNoMount() ?? (aw
   )
 
   await t.test('down confirms the backup, and the URL follows the writer', async () => {
-    assert.doesNotMatch(await first.borealis('down'), /warning/)
+    const output = await first.borealis('down')
+    assert.doesNotMatch(output, /warning/)
+    assert.match(output, /^continuous backups are complete up to \d/m)
     await run(second, 'INSERT INTO t VALUES (1)')
   })
 

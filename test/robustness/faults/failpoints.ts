@@ -28,7 +28,7 @@ export const atFailpoints = (name: string, failpoints: readonly string[], strike
     let writers: readonly InstanceStatus[] = []
     let isArmed = true
     const watchWriters = async (): Promise<void> => {
-      for (; isArmed; await pause(POLL_MS))
+      for (; isArmed; await pause(4 * POLL_MS))
         writers =
           (await home.status().catch(() => undefined))?.instances.filter(({ role }) => role === 'writer') ?? writers
     }
