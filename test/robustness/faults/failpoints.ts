@@ -63,7 +63,7 @@ export const killRegion: Strike = async ({ home, pid, resume }) => {
   await until('the region has exited', () => !isAlive(pid))
   resume()
   // The next strike can interrupt this start. If it fails for good, the workloads time out.
-  await home.up().catch((error: Error) => console.log(error.message.split('\n').at(-1)))
+  await home.up().catch((error: Error) => console.log(error.message.trim().split('\n').at(-1)))
 }
 
 /** Kills all processes of the writer whose cluster has a matching name. */
