@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { MemoryStore } from '../../test/support/fakes/memory-store.ts'
+import { someRuns } from '../../test/support/harness/cases.ts'
 import fc from '../../test/support/harness/properties.ts'
 import { openNew, put, trim, valueIn, writeDurably } from '../../test/support/storage/blocks.ts'
 import { type LocalClient, LocalFleet, SMALL } from '../../test/support/storage/local-fleet.ts'
@@ -254,7 +255,7 @@ describe('snapshots of a volume in a backup store', () => {
         await deleteUnusedContent(repository, owner, contentsOf)
         assert.deepEqual((await repository.listContent()).size, 0)
       }),
-      { numRuns: 15 },
+      { numRuns: someRuns(15) },
     )
   })
 })

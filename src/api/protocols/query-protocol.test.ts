@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { startApi, type TestApi } from '../../../test/support/api/api-server.ts'
 import { send } from '../../../test/support/api/signed-request.ts'
+import { someRuns } from '../../../test/support/harness/cases.ts'
 import fc from '../../../test/support/harness/properties.ts'
 import { ApiError } from '../errors/api-error.ts'
 import { parseForm } from '../query/form.ts'
@@ -172,7 +173,7 @@ describe('an invalid request gets an error response', () => {
         assert.match(text, /<Code>\w+<\/Code>/)
         assert.deepEqual(stateOf(api), before)
       }),
-      { numRuns: 300 },
+      { numRuns: someRuns(300) },
     )
     assert.deepEqual(api.log, [])
     assert.equal(api.plane.cluster('demo')?.settings.deletionProtection, true)
@@ -184,7 +185,7 @@ describe('an invalid request gets an error response', () => {
         const { status } = await send(api, bytes)
         assert.ok(status >= 400 && status < 500)
       }),
-      { numRuns: 50 },
+      { numRuns: someRuns(50) },
     )
     assert.deepEqual(api.log, [])
   })

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { MemoryStore } from '../../../test/support/fakes/memory-store.ts'
+import { someRuns } from '../../../test/support/harness/cases.ts'
 import fc from '../../../test/support/harness/properties.ts'
 import { openNew, put, trim, writeDurably } from '../../../test/support/storage/blocks.ts'
 import { type LocalClient, LocalFleet, SMALL } from '../../../test/support/storage/local-fleet.ts'
@@ -208,7 +209,7 @@ describe('the archive of a volume', () => {
         await assertRestores(client, archiving.archive, undefined, model)
         assert.ok(await checkArchive(client.volumes, volume, archiving.archive, () => fleet.random()))
       }),
-      { numRuns: 12, endOnFailure: true },
+      { numRuns: someRuns(12), endOnFailure: true },
     )
   })
 

@@ -10,6 +10,7 @@ import {
   reportOf,
   seenInstance,
 } from '../../../test/support/fakes/cluster-records.ts'
+import { someRuns } from '../../../test/support/harness/cases.ts'
 import fc from '../../../test/support/harness/properties.ts'
 import { ClusterModel, SETTLED_MS_MAX } from '../../../test/support/models/cluster-model.ts'
 import { EVENTS, event, index } from '../../../test/support/models/model-events.ts'
@@ -320,7 +321,7 @@ describe('a simulated cluster with random faults and commands', () => {
         seen.slowestMs = Math.max(seen.slowestMs, settledMs)
         seen.runs++
       }),
-      { numRuns: Number(process.env.BOREALIS_RUNS ?? 300) },
+      { numRuns: Number(process.env.BOREALIS_RUNS ?? someRuns(300)) },
     )
     console.log(
       `${seen.runs} runs, ${seen.failovers} failovers, ${seen.backtracks} backtracks, ${seen.upgrades} upgrades (${seen.conversions} to another major version), ${seen.failures} failed ones, settled after ${seen.slowestMs} ms at most`,
@@ -387,7 +388,7 @@ describe('a simulated cluster with random faults and commands', () => {
         model.advance(30_000)
         assert.deepEqual(model.decisions.slice(before), [])
       }),
-      { numRuns: 50 },
+      { numRuns: someRuns(50) },
     )
   })
 })

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { Random } from '../../../sim/random.ts'
+import { someRuns } from '../../../test/support/harness/cases.ts'
 import fc from '../../../test/support/harness/properties.ts'
 import { ClusterModel, SETTLED_MS_MAX } from '../../../test/support/models/cluster-model.ts'
 import { EVENTS, event, index } from '../../../test/support/models/model-events.ts'
@@ -256,7 +257,7 @@ describe('a simulated cluster on machines that fall silent, return, join, drain 
         }
         seen.runs++
       }),
-      { numRuns: Number(process.env.BOREALIS_RUNS ?? 200) },
+      { numRuns: Number(process.env.BOREALIS_RUNS ?? someRuns(200)) },
     )
     console.log(JSON.stringify(seen))
     for (const count of Object.values(seen)) assert(count > seen.runs / 20, 'too few losses or moves')

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { DatabaseSync } from 'node:sqlite'
 import { after, before, beforeEach, describe, it } from 'node:test'
 import fc from 'fast-check'
+import { someRuns } from '../../../test/support/harness/cases.ts'
 import { until } from '../../../test/support/harness/waiting.ts'
 import { EtcdCluster } from '../../../test/support/region/etcd-cluster.ts'
 import {
@@ -113,7 +114,7 @@ describe('the replica of the control plane in etcd', () => {
         }
       },
     )
-    await fc.assert(property, { numRuns: 10, endOnFailure: true })
+    await fc.assert(property, { numRuns: someRuns(10), endOnFailure: true })
   })
 
   it('has changes and images above the size of a request, and the files of authorities', async () => {

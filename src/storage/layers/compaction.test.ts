@@ -1,5 +1,6 @@
 import { equal, ok, throws } from 'node:assert/strict'
 import { describe, it } from 'node:test'
+import { someRuns } from '../../../test/support/harness/cases.ts'
 import fc from '../../../test/support/harness/properties.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { lsn } from '../../protocol/lsn.ts'
@@ -108,7 +109,7 @@ describe('compaction', () => {
       fc.property(fc.integer(), fc.array(steps, { minLength: 5, maxLength: 40 }), fc.boolean(), (seed, plan, small) => {
         play(new Compacted(small ? { layerBytes: 700 } : {}), new Dice(seed), plan)
       }),
-      { numRuns: 150 },
+      { numRuns: someRuns(150) },
     )
   })
 
@@ -131,7 +132,7 @@ describe('compaction', () => {
         parent.compact()
         play(child, dice, plan)
       }),
-      { numRuns: 60 },
+      { numRuns: someRuns(60) },
     )
   })
 

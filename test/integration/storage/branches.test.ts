@@ -8,6 +8,7 @@ import { FleetHealth } from '../../../src/volume/fleet/fleet-health.ts'
 import { Membership } from '../../../src/volume/fleet/membership.ts'
 import type { Volumes } from '../../../src/volume/volumes.ts'
 import type { VolumeWriter } from '../../../src/volume/writing/writer.ts'
+import { someRuns } from '../../support/harness/cases.ts'
 import fc from '../../support/harness/properties.ts'
 import { fullNodes, hasCode, put, trim, valueIn, valuesIn, writeDurably } from '../../support/storage/blocks.ts'
 import { LocalFleet, SMALL } from '../../support/storage/local-fleet.ts'
@@ -271,7 +272,7 @@ describe('a branch', () => {
           }
         }
       }),
-      { numRuns: 15 },
+      { numRuns: someRuns(15) },
     )
   })
 })

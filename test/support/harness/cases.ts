@@ -10,3 +10,6 @@ export function someOf<T>(all: readonly T[], count = 2): readonly T[] {
   const last = Math.max(count - 1, 1)
   return Array.from({ length: count }, (_, i) => all[Math.round((i * (all.length - 1)) / last)] as T)
 }
+
+/** @returns the number of runs of a slow property; without `--all`, a fifth */
+export const someRuns = (all: number): number => (TESTS_ALL ? all : Math.ceil(all / 5))
