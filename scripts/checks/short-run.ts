@@ -3,7 +3,7 @@
 /** The end-to-end files: one for each engine, for the storage and for several hosts. */
 export const SMOKE = [
   'test/e2e/mysql/mysql-region.test.ts',
-  'test/e2e/cluster/cluster.test.ts',
+  'test/e2e/cluster/tutorial.test.ts',
   'test/e2e/storage/kill.test.ts',
   'test/robustness/scenarios/three-hosts.test.ts',
 ]

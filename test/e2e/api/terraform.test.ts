@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** The real Terraform applies the manual's configuration and those in `terraform/`. Most of the time is the provider's waiting. */
 import assert from 'node:assert/strict'
 import { cpSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'

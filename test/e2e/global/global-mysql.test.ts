@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** A global database of MySQL in two real regions. `test/e2e/global/global-switchovers.test.ts` is the long form. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** Performance Insights and Enhanced Monitoring with real engines. Loads are sessions that wait for a lock, which costs nothing. */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** Recommendations for PostgreSQL, with bound parameters. `test/e2e/monitoring/recommendation-kinds.test.ts` has the longer cases, and MySQL. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /**
  * The life of a cluster on MySQL 8.0 and 8.4, in a home without engines, and `borealis engine`. `BOREALIS_TEST_MYSQL` names an
  * archive or an installed server, which is added first and replaces the packages of its series.

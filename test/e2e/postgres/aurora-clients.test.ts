@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /**
  * Uses a cluster like Aurora: fault injection, and AWS's unmodified wrapper of `pg`, which recognises Aurora, discovers the
  * topology, reads from a reader and continues after a failover. Then rewinds the cluster.

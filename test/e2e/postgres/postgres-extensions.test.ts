@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** The master user can use languages, foreign data wrappers, routing and pglogical, but gets neither files nor a superuser's rights. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'

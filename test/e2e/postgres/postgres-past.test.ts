@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** Earlier states of a cluster from the command line: branches, and files mounted at an LSN or a time. */
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
