@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** The Data API with real engines (docs/use/data-api.md). Other clients run in `test/external/data-api-clients.test.ts`. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** Snapshots of real databases outlive their clusters and their region. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

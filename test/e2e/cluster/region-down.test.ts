@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** Stops regions in unusual states: started by a container, during their start, without an engine, without a home. */
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'

@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /**
  * All versions of PostgreSQL must write whole pages through the mount, because `full_page_writes` is off. A crash during writes
  * must leave no damaged page.

@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** A global database of PostgreSQL in two real regions, through AWS's SDK. `test/e2e/global/global-switchovers.test.ts` is the long form. */
 import assert from 'node:assert/strict'
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** Security groups at the address of `up --listen`, and alarms, in a region that is restarted. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

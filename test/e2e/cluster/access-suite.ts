@@ -1,4 +1,3 @@
-// e2e: always
 /** The access of clients, and the exchange of names between a cluster and its clone (docs/spec/access.md). */
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
@@ -16,7 +15,6 @@ import { pause, until } from '../../support/harness/waiting.ts'
 import {
   type Destination,
   PASSWORD,
-  POOLED_ENGINES,
   PooledCluster,
   policyOf,
   REFUSED,
@@ -78,7 +76,7 @@ function renamesOf(successor: string, retired: string): Renames {
   return { clusters: pairs(''), instances: ['-1', '-2'].flatMap(pairs), endpoints: [] }
 }
 
-for (const engine of POOLED_ENGINES)
+export const describeAccess = (engine: keyof typeof ENGINES) =>
   describe(`clusters of ${engine} in a migration`, { skip: engine === 'mysql' && noMysql }, () => {
     const sql = ENGINES[engine]
     /** Some drivers begin every transaction that way. */

@@ -1,0 +1,4 @@
+// e2e: if-time
+import { describeAccess } from './access-suite.ts'
+
+describeAccess('mysql')

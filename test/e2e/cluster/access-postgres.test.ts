@@ -1,0 +1,4 @@
+// e2e: always
+import { describeAccess } from './access-suite.ts'
+
+describeAccess('postgres')
