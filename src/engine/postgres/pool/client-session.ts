@@ -16,6 +16,7 @@ import { encodeError, loginExpired, unverifiedRead } from './client-errors.ts'
 import { Forwarding, forgetDefinitions } from './forwarding.ts'
 import { IndirectEffects } from './indirect-effects.ts'
 import { Lease, type Tenant } from './lease.ts'
+import { TokensNotAccepted } from './login/refusals.ts'
 import { Outbox } from './outbox.ts'
 import { HandoverFailed, type PooledServer } from './pooled-server.ts'
 import { PreparedStatements } from './prepared-statements.ts'
@@ -410,7 +411,11 @@ export class ClientSession implements PooledSession, Tenant, BatchContext {
       if (this.#isCancelled && this.#status === 'I') throw cancelled()
       this.#run()
     } catch (error) {
-      if (error instanceof PoolError && error.code === 'LoginRefused') return this.end(loginExpired(error))
+      if (error instanceof PoolError && error.code === 'LoginRefused') {
+        // An IAM user of a secondary cluster can still read there.
+        const keepsReader = this.#client.mode === 'forward' && error.cause instanceof TokensNotAccepted
+        if (!keepsReader) return this.end(loginExpired(error))
+      }
       // A transaction that has not failed on a server cannot fail for the client alone.
       if (this.#status !== 'I' && this.#lease.server?.exchange.status !== 'E') return this.end(error)
       this.responses.add(encodeError('ERROR', this.#isCancelled ? cancelled() : error))

@@ -20,6 +20,13 @@ export const needsIamRole = (user: string): BackendError =>
     `user "${user}" cannot log in with an IAM token: enable IAM database authentication, and grant rds_iam to the user`,
   )
 
+/** The instance is in another region, or has no IAM authentication. This says nothing about the user. */
+export class TokensNotAccepted extends BackendError {
+  constructor(instance: string) {
+    super(fatal(INVALID_AUTHORIZATION, `instance ${instance} accepts no IAM tokens of this region`).fields)
+  }
+}
+
 /** Marks the failure of a server connection as one that no retry can help. */
 export const permanent = (cause: BackendError): PoolError => new PoolError('LoginRefused', cause.message, { cause })
 

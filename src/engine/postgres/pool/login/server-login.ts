@@ -19,6 +19,7 @@ import {
   needsIamRole,
   permanent,
   TOO_MANY_CONNECTIONS,
+  TokensNotAccepted,
 } from './refusals.ts'
 
 export interface LoggedInServer {
@@ -104,8 +105,7 @@ export async function sendCredentials(
   if (code === AUTHENTICATION.ok) return
   const { method } = credentials
   const md5 = code === AUTHENTICATION.md5 && 'md5' in credentials ? credentials.md5?.() : undefined
-  if (method === 'token' && token === null)
-    throw fatal(INVALID_AUTHORIZATION, `instance ${name} accepts no IAM tokens of this region`)
+  if (method === 'token' && token === null) throw new TokensNotAccepted(name)
   if (method === 'scram' && code === AUTHENTICATION.sasl) await proveKeys(socket, credentials.attempt)
   else if (md5 !== undefined) socket.write(message('p', md5Response(md5, Buffer.from(data, 'latin1'))))
   else if (method === 'token' && code === AUTHENTICATION.password) socket.write(message('p', token!))
