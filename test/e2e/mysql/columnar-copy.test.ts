@@ -355,8 +355,12 @@ for (const [nth, version] of options.version.entries())
       await writer.session(async (query) => {
         await query('LOCK TABLES gap WRITE')
         await query('INSERT INTO gap VALUES ()')
+        // One scan at a time: those that hang count against the limit until the process has resumed.
+        let [begun, ended] = [0, 0]
+        const onEnd = () => ended++
         await until('a snapshot', async () => {
-          writer.client.query(tables, "SELECT ''").catch(() => {})
+          if (begun === ended) writer.client.query(tables, "SELECT ''").then(onEnd, onEnd)
+          begun = ended + 1
           return (await query('SHOW PROCESSLIST')).some(({ Info }) => Info?.endsWith('LIMIT 0'))
         })
         process.kill(pid, 'SIGSTOP')
