@@ -188,6 +188,16 @@ export function testMysqlS3(instance: () => MysqlInstance): void {
       assert.equal(text, 'id,text,"a ""b"""\n2,"é","c"\n1,"say ""x"",\n",\n'.replace('id,text', '"id","text"'))
     })
 
+    it('read backslashes as the session does', async () => {
+      const output = await run(String.raw`SET sql_mode = 'NO_BACKSLASH_ESCAPES';
+        SELECT 'C:\' INTO OUTFILE S3 's3://files/out/plain' FORMAT CSV;
+        SELECT 1 AS a, 2 AS b INTO OUTFILE S3 's3://files/out/text' FORMAT TEXT HEADER FIELDS TERMINATED BY '\t';
+        SELECT LENGTH('\'), 'aurora_version()'`)
+      assert.equal(await readFile(join(folder, 'files/out/plain.part_00000'), 'utf8'), '"C:\\"\n')
+      assert.equal(await readFile(join(folder, 'files/out/text.part_00000'), 'utf8'), 'a\\tb\n1\\t2\n')
+      assert.equal(output, '1\taurora_version()')
+    })
+
     it('convert text in CSV to the character set, also beside binary columns', async () => {
       await run(`SELECT 1.5, _latin1 X'e9', BINARY 'b', NULL
         INTO OUTFILE S3 's3://files/out/mixed' CHARACTER SET utf8mb4 FORMAT CSV`)

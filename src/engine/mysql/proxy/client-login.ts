@@ -96,9 +96,9 @@ function withHooks(handshake: Handshake, { s3, tokens, gate }: ProxyContext): Pr
     commandBytesMax: HEADER_BYTES + (gate === undefined ? STATEMENT_BYTES_MAX : PACKET_BYTES_MAX),
     decode: (bytes, start, end) => readCommand(bytes, start, end, capabilities),
     hooks: [
-      auroraHook(handshake, s3.region),
-      s3Hook(handshake, s3),
-      tokens && tokenHook(tokens),
+      auroraHook(handshake, s3.region, exchange.responses),
+      s3Hook(handshake, s3, exchange.responses),
+      tokens && tokenHook(tokens, exchange.responses),
       gate && groupHook(handshake, gate, exchange.responses),
     ].filter((hook) => hook !== undefined),
   }

@@ -29,6 +29,7 @@ function sessionWith(change: Partial<SessionGate> = {}) {
   }
   const hook = groupHook({ capabilities: 0, connectionId: 1, series: 8.4 }, gate, {
     isInTransaction: false,
+    hasBackslashEscapes: true,
     statementId: 1,
   })
   /** @param steps statements of the client, each followed by the server's responses; null: the connection breaks */

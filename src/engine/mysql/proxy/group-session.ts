@@ -5,6 +5,7 @@
 import { messageOf } from '../../../system/user-error.ts'
 import type { CommandHook, SendCommand } from '../../interface/wire-protocol.ts'
 import type { ResponseTracker } from '../wire/exchange.ts'
+import type { Quoting } from '../wire/lexer.ts'
 import {
   COMMAND,
   type Command,
@@ -37,8 +38,8 @@ interface Statement extends StatementEffect {
 /** A text that the proxy cannot read completely. */
 const UNKNOWN: Statement = { changesSchema: true, calls: [], isBegin: false, isLikelyWrite: () => true }
 
-const statementOf = (text: string): Statement => ({
-  ...effectOf(text),
+const statementOf = (text: string, quoting: Quoting): Statement => ({
+  ...effectOf(text, quoting),
   isBegin: isBegin(text),
   leavesTablesLocked: leavesTablesLocked(text),
   isLikelyWrite: () => isLikelyWrite(text),
@@ -50,7 +51,7 @@ const isError = (last: Buffer): boolean => errorIn(payloadOf(last)) !== undefine
 export function groupHook(
   { capabilities, connectionId }: SessionFacts,
   gate: SessionGate,
-  responses: Pick<ResponseTracker, 'isInTransaction' | 'statementId'>,
+  responses: Pick<ResponseTracker, 'isInTransaction' | 'hasBackslashEscapes' | 'statementId'>,
 ): CommandHook<Command> {
   const prepared = new Map<number | undefined, Statement>()
   /** Whether the session may have locks, which the applier would wait for. */
@@ -123,9 +124,13 @@ export function groupHook(
     if (type !== COMMAND.query && type !== COMMAND.prepare && type !== COMMAND.execute) return undefined
     return async (original, send) => {
       const statement =
-        type === COMMAND.execute ? prepared.get(statementId) : text === undefined ? UNKNOWN : statementOf(text)
+        type === COMMAND.execute
+          ? prepared.get(statementId)
+          : text === undefined
+            ? UNKNOWN
+            : statementOf(text, responses)
       if (statement?.unsupported !== undefined) return packet(1, unsupported(statement.unsupported))
-      const translated = text && translateConsistency(text)
+      const translated = text && translateConsistency(text, responses)
       const command = text && translated ? replaceText(original, text, translated) : original
       const last = await (type === COMMAND.prepare ? send(command) : run(command, statement, send))
       if (isError(last)) return packet(sequenceOf(last), await translate(payloadOf(last), send))

@@ -6,7 +6,7 @@ import { tokenHook } from './statement-hooks.ts'
 
 it('passes on the results of statements that follow the creation of an IAM user', async () => {
   const tokens = { authentication: async () => "IDENTIFIED BY 'x'" }
-  const hook = tokenHook(tokens)
+  const hook = tokenHook(tokens, { hasBackslashEscapes: true })
   const command = queryPacket("CREATE USER a IDENTIFIED WITH AWSAuthenticationPlugin AS 'RDS'; GRANT r TO a")
   const last = packet(2, OK_PAYLOAD)
   const send: SendCommand = async (sent, filter) => {

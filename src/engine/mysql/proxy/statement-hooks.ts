@@ -1,10 +1,11 @@
 /**
- * The hooks for statements that the server does not know.
+ * The hooks for statements that the server does not know. Their `quoting` changes with the session's `sql_mode`.
  *
  * Hot path of `npm run bench -- mysql-proxy`: each sees every command, and lexes it only if it contains a keyword.
  */
 import type { CommandHook } from '../../interface/wire-protocol.ts'
 import { mapColumns } from '../wire/exchange.ts'
+import type { Quoting } from '../wire/lexer.ts'
 import { COMMAND, type Command, renameColumn, replaceText } from '../wire/messages.ts'
 import { injectFault } from './fault-commands.ts'
 import type { RegionCalls } from './region-calls.ts'
@@ -33,13 +34,13 @@ export interface SessionFacts {
 
 /** Handles Aurora's statements about the cluster and its accounts, and translates removed syntax. */
 export const auroraHook =
-  ({ capabilities, series }: SessionFacts, region: RegionCalls): CommandHook<Command> =>
+  ({ capabilities, series }: SessionFacts, region: RegionCalls, quoting: Quoting): CommandHook<Command> =>
   ({ type, length, text }) => {
     if (text === undefined || length >= AURORA_STATEMENT_BYTES_MAX) return undefined
     const isPrepared = type === COMMAND.prepare
-    const problem = accountStatementProblem(text)
+    const problem = accountStatementProblem(text, quoting)
     if (problem !== undefined) return respondWith(capabilities, () => refusal(problem))
-    const aurora = mayBeAuroraStatement(text) ? parseAuroraStatement(text) : undefined
+    const aurora = mayBeAuroraStatement(text) ? parseAuroraStatement(text, quoting) : undefined
     if (aurora?.kind === 'invalid') return respondWith(capabilities, () => syntaxError(aurora.problem))
     if (aurora?.kind === 'fault')
       return isPrepared ? undefined : respondWith(capabilities, (session) => injectFault(session, aurora.fault, region))
@@ -57,19 +58,19 @@ const queryText = ({ type, length, text }: Command): string =>
   type === COMMAND.query && length <= STATEMENT_BYTES_MAX ? (text ?? '') : ''
 
 export const s3Hook =
-  ({ capabilities, connectionId }: SessionFacts, s3: S3Dependencies): CommandHook<Command> =>
+  ({ capabilities, connectionId }: SessionFacts, s3: S3Dependencies, quoting: Quoting): CommandHook<Command> =>
   (command) => {
     const text = queryText(command)
-    const statement = /s3/i.test(text) ? parseS3Statement(text) : undefined
+    const statement = /s3/i.test(text) ? parseS3Statement(text, quoting) : undefined
     return statement && respondWith(capabilities, (session) => runS3Statement(session, statement, connectionId, s3))
   }
 
 /** Handles `CREATE USER` and `ALTER USER` for accounts that log in with IAM tokens. */
 export const tokenHook =
-  (tokens: Pick<TokenLogins, 'authentication'>): CommandHook<Command> =>
+  (tokens: Pick<TokenLogins, 'authentication'>, quoting: Quoting): CommandHook<Command> =>
   (command) => {
     const text = queryText(command)
-    const withAuthentication = parseTokenStatement(text)
+    const withAuthentication = parseTokenStatement(text, quoting)
     if (withAuthentication === undefined) return undefined
     return async (original, send) => {
       const authentication = await tokens.authentication()

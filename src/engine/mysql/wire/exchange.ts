@@ -54,6 +54,8 @@ export class ResponseTracker {
   #hasOutParameters = false
   /** The status of the latest result. An error leaves it unchanged, although it may have ended the transaction. */
   isInTransaction = false
+  /** How the server reads the next command, by the same status. */
+  hasBackslashEscapes = true
   /** The id of the statement that was prepared last. */
   statementId = 0
   /** Whether the latest payload was the OK or EOF that ends a result. */
@@ -125,7 +127,7 @@ export class ResponseTracker {
         return this.#left < this.#columnPackets && first !== EOF ? 'column' : 'other'
       default:
         this.hasEndedResult = first === OK || (first === EOF && this.#expected === 'single')
-        if (first === OK) this.isInTransaction = (this.#status(bytes, at, end) & STATUS.inTransaction) !== 0
+        if (first === OK) this.#takeStatus(this.#status(bytes, at, end))
         return first === OK || this.#expected !== 'login' ? this.#finish() : 'other'
     }
   }
@@ -140,6 +142,11 @@ export class ResponseTracker {
     }
     if (at + 2 > end) throw new RangeError('the server sent no status')
     return bytes[at]! | (bytes[at + 1]! << 8)
+  }
+
+  #takeStatus(status: number): void {
+    this.isInTransaction = (status & STATUS.inTransaction) !== 0
+    this.hasBackslashEscapes = (status & STATUS.noBackslashEscapes) === 0
   }
 
   #finish(): 'other' {
@@ -160,7 +167,7 @@ export class ResponseTracker {
 
   #endResult(status: number): ResponsePart {
     this.hasEndedResult = true
-    this.isInTransaction = (status & STATUS.inTransaction) !== 0
+    this.#takeStatus(status)
     if ((status & STATUS.moreResults) === 0 && !this.#hasOutParameters) return this.#finish()
     this.#hasOutParameters = false
     this.#expected = 'results'

@@ -1,12 +1,14 @@
-import { literalValue, type Token } from './lexer.ts'
+import { DEFAULT_QUOTING, literalValue, type Quoting, type Token } from './lexer.ts'
 
 /** Reads tokens one after the other. */
 export class TokenReader {
   readonly #tokens: readonly Token[]
+  readonly #quoting: Quoting
   at: number
 
-  constructor(tokens: readonly Token[], at = 0) {
+  constructor(tokens: readonly Token[], at = 0, quoting = DEFAULT_QUOTING) {
     this.#tokens = tokens
+    this.#quoting = quoting
     this.at = at
   }
 
@@ -33,7 +35,7 @@ export class TokenReader {
 
   takeLiteral(): string | undefined {
     const token = this.peek()
-    const value = token === undefined ? undefined : literalValue(token)
+    const value = token === undefined ? undefined : literalValue(token, this.#quoting)
     if (value !== undefined) this.at++
     return value
   }

@@ -3,7 +3,7 @@
  * undoes (`../../accounts/service-accounts.ts`); nothing depends on it for security. Pure.
  */
 import { LOAD_ROLE, MASTER_ROLE, PRIVILEGE_CHECKS_USER, RESERVED_PREFIX, SELECT_ROLE } from '../../sql/user-names.ts'
-import { type Token, tokensOf } from '../../wire/lexer.ts'
+import { DEFAULT_QUOTING, type Token, tokensOf } from '../../wire/lexer.ts'
 import { TokenReader } from '../../wire/token-reader.ts'
 import { splitStatements } from './statement-edits.ts'
 
@@ -39,9 +39,9 @@ function problemOf(statement: readonly Token[]): string | undefined {
 }
 
 /** @returns why the statements are refused; undefined when the server decides */
-export function accountStatementProblem(text: string): string | undefined {
+export function accountStatementProblem(text: string, quoting = DEFAULT_QUOTING): string | undefined {
   if (!/\b(?:rds|aws_)/i.test(text)) return undefined
-  return splitStatements([...tokensOf(text)])
+  return splitStatements([...tokensOf(text, quoting)])
     .map(problemOf)
     .find((problem) => problem !== undefined)
 }

@@ -11,7 +11,7 @@
  *     ALTER SYSTEM SIMULATE percent PERCENT DISK CONGESTION BETWEEN ms AND ms MILLISECONDS [IN DISK index | NODE index] FOR INTERVAL ...
  */
 import type { Crash, RequestedFault } from '../../../interface/fault-request.ts'
-import { type Token, tokensOf } from '../../wire/lexer.ts'
+import { DEFAULT_QUOTING, type Token, tokensOf } from '../../wire/lexer.ts'
 import { TokenReader } from '../../wire/token-reader.ts'
 import type { InvalidStatement } from './s3-statement.ts'
 import { applyEdits, type Edit } from './statement-edits.ts'
@@ -104,8 +104,8 @@ function editsAt(tokens: readonly Token[], i: number): readonly Edit[] {
 }
 
 /** @returns undefined for statements that the server runs as they are */
-export function parseAuroraStatement(statement: string): AuroraStatement | undefined {
-  const tokens = [...tokensOf(statement)]
+export function parseAuroraStatement(statement: string, quoting = DEFAULT_QUOTING): AuroraStatement | undefined {
+  const tokens = [...tokensOf(statement, quoting)]
   const shown = new TokenReader(tokens)
   const query = takeShow(shown)
   // Other statements may follow.

@@ -52,6 +52,9 @@ describe('a statement of a multi-master cluster', () => {
     assert.equal(effectOfBody('BEGIN IF a THEN ALTER TABLE t ADD b int; END IF; END').changesSchema, true)
     const body = "BEGIN CREATE TEMPORARY TABLE t SELECT TRUNCATE(a, 1), 'DROP'; CALL other(); END"
     assert.deepEqual(effectOfBody(body), { changesSchema: false, calls: ['other'] })
+    // The catalog shows `'it''s'` and `'C:\\'` like this.
+    for (const before of ["DO 'it's';", "DO 'C:\\';", "IF a = 'it's' THEN"])
+      assert.ok(effectOfBody(`BEGIN ${before} DROP TABLE t; END`).changesSchema, before)
   })
 
   it("translates Aurora's consistency level", () => {

@@ -1,5 +1,5 @@
 /** Classifies the statements of a multi-master cluster: which are refused, and which need the DDL lock as they change the schema. Pure. */
-import { literalValue, type Token, tokensOf } from '../../wire/lexer.ts'
+import { DEFAULT_QUOTING, literalValue, type Quoting, type Token, tokensOf } from '../../wire/lexer.ts'
 import { applyEdits, type Edit, splitStatements } from './statement-edits.ts'
 
 export interface StatementEffect {
@@ -34,7 +34,8 @@ const EXTERNAL_SOURCE_PROCEDURE = /^rds_(?:set_external_source|start_replication
 const OTHER_ENGINE = /^(?:MYISAM|MEMORY|HEAP|CSV|ARCHIVE|BLACKHOLE|MERGE|MRG_MYISAM)$/
 
 /** Returns the tokens without the marks of comments that the server runs, such as `/*!50003`. */
-const codeOf = (text: string): readonly Token[] => [...tokensOf(text)].filter(({ kind }) => kind !== 'comment')
+const codeOf = (text: string, quoting: Quoting): readonly Token[] =>
+  [...tokensOf(text, quoting)].filter(({ kind }) => kind !== 'comment')
 
 /** Returns a word, or what is in quotes, in upper case. */
 const nameOf = (token: Token | undefined): string =>
@@ -94,11 +95,11 @@ function beginsSchemaChange(tokens: readonly Token[], at: number): boolean {
 }
 
 /** @param text one or several statements */
-export function effectOf(text: string): StatementEffect {
+export function effectOf(text: string, quoting = DEFAULT_QUOTING): StatementEffect {
   if (!MAY_MATTER.test(text) || !KEYWORD.test(text)) return HARMLESS
-  const statements = splitStatements(codeOf(text))
+  const statements = splitStatements(codeOf(text, quoting))
   const unsupported = statements.map(unsupportedIn).find((reason) => reason !== undefined)
-  // Where a text in quotes ends depends on `sql_mode` then.
+  // Where a text in quotes ends depends on `sql_mode` then, which an earlier statement may change.
   const isAmbiguous = /\\['"]/.test(text) && LATER_SCHEMA_CHANGE.test(text)
   return {
     ...(unsupported !== undefined && { unsupported }),
@@ -109,8 +110,10 @@ export function effectOf(text: string): StatementEffect {
 
 /** The effect of a procedure's body, in which a statement can begin after many words: rather too much than too little. */
 export function effectOfBody(body: string): StatementEffect {
-  const tokens = codeOf(body)
-  return { changesSchema: tokens.some((_, i) => beginsSchemaChange(tokens, i)), calls: callsIn(tokens) }
+  // The catalog shows strings without their escapes, so the lexer also starts again wherever a statement can follow a string.
+  const parts = [body, ...body.split(/;|\b(?:THEN|DO)\b/i)]
+  const tokens = parts.flatMap((part) => codeOf(`${part}\n;`, { hasBackslashEscapes: false }))
+  return { changesSchema: tokens.some((_, i) => beginsSchemaChange(tokens, i)), calls: [...new Set(callsIn(tokens))] }
 }
 
 const firstWord = (text: string): string => tokensOf(text).next().value?.source ?? ''
@@ -140,9 +143,9 @@ const SHOWN_LEVEL = `IF(${OWN_CONSISTENCY} LIKE 'BEFORE%', 'REGIONAL_RAW', 'INST
  * Translates Aurora's variable `aurora_mm_session_consistency_level`. The server refuses values that are not translated.
  * @returns undefined if the text does not use it
  */
-export function translateConsistency(text: string): string | undefined {
+export function translateConsistency(text: string, quoting = DEFAULT_QUOTING): string | undefined {
   if (!/aurora_mm_session/i.test(text)) return undefined
-  const tokens = [...tokensOf(text)]
+  const tokens = [...tokensOf(text, quoting)]
   const edits = splitStatements(tokens).flatMap((statement) =>
     statement.flatMap(({ source, start, end }, i): readonly Edit[] => {
       const [isVariable, prefix] = CONSISTENCY.exec(source) ?? []

@@ -7,8 +7,8 @@
  *       [MANIFEST {ON | OFF}] [OVERWRITE {ON | OFF}] [ENCRYPTION {ON | OFF | SSE_S3 | SSE_KMS ['key']}] ...
  */
 
-import { literal } from '../../sql/quoting.ts'
-import { type Token, tokensOf } from '../../wire/lexer.ts'
+import { literalFor } from '../../sql/quoting.ts'
+import { DEFAULT_QUOTING, type Quoting, type Token, tokensOf } from '../../wire/lexer.ts'
 import { TokenReader } from '../../wire/token-reader.ts'
 
 export const LOAD_SOURCES = ['file', 'prefix', 'manifest'] as const
@@ -74,9 +74,9 @@ const LOAD_BEGINNING_CHARS = 10_000
 const DEFAULT_LINE_END = '\n'
 
 /** `LINES [STARTING BY 'x'] TERMINATED BY 'y'`, not `IGNORE 1 LINES`. */
-function lineEndOf(tokens: readonly Token[], from: number): string {
+function lineEndOf(tokens: readonly Token[], from: number, quoting: Quoting): string {
   for (let i = from; i < tokens.length; i++) {
-    const reader = new TokenReader(tokens, i)
+    const reader = new TokenReader(tokens, i, quoting)
     if (!reader.take('LINES')) continue
     if (reader.take('STARTING', 'BY')) takeSeparator(reader)
     if (reader.take('TERMINATED', 'BY')) return takeSeparator(reader) ?? DEFAULT_LINE_END
@@ -84,8 +84,8 @@ function lineEndOf(tokens: readonly Token[], from: number): string {
   return DEFAULT_LINE_END
 }
 
-function parseLoad(statement: string, tokens: readonly Token[]): S3Statement | undefined {
-  const reader = new TokenReader(tokens)
+function parseLoad(statement: string, tokens: readonly Token[], quoting: Quoting): S3Statement | undefined {
+  const reader = new TokenReader(tokens, 0, quoting)
   if (!reader.take('LOAD')) return undefined
   const format = reader.takeOne('DATA', 'XML')
   if (format === undefined) return undefined
@@ -100,8 +100,8 @@ function parseLoad(statement: string, tokens: readonly Token[]): S3Statement | u
     kind: 'load',
     source: source.toLowerCase() as LoadSource,
     uri,
-    lineEnd: format === 'XML' ? DEFAULT_LINE_END : lineEndOf(tokens, reader.at),
-    serverStatement: (path) => `LOAD ${format} ${priority ?? ''} INFILE ${literal(path)} ${rest}`,
+    lineEnd: format === 'XML' ? DEFAULT_LINE_END : lineEndOf(tokens, reader.at, quoting),
+    serverStatement: (path) => `LOAD ${format} ${priority ?? ''} INFILE ${literalFor(quoting, path)} ${rest}`,
   }
 }
 
@@ -195,19 +195,19 @@ const csvName = (name: string): string => `"${name.replaceAll('"', '""')}"`
  * joined with a binary column, text would count as binary too. An ORDER BY in the query remains effective, as the server moves it to
  * the outer statement. Without a character between fields, rows would have a fixed width.
  */
-function csvStatement(query: string, columns: readonly Column[], path: string, characterSet: string): string {
+function csvStatement(query: string, columns: readonly Column[], pathLiteral: string, characterSet: string): string {
   const names = columns.map((_, i) => `c${i}`).join(', ')
-  const target = `INTO OUTFILE ${literal(path)} ${characterSet} FIELDS TERMINATED BY ',' ESCAPED BY '' LINES TERMINATED BY '\\n'`
+  const target = `INTO OUTFILE ${pathLiteral} ${characterSet} FIELDS TERMINATED BY ',' ESCAPED BY '' LINES TERMINATED BY '\n'`
   const fields = columns.map(csvField).join(', ')
   return `SELECT ${characterSet === '' ? `CONCAT_WS(',', ${fields})` : fields} ${target} FROM (${query}\n) AS q (${names})`
 }
 
-function parseSave(statement: string, tokens: readonly Token[]): S3Statement | undefined {
+function parseSave(statement: string, tokens: readonly Token[], quoting: Quoting): S3Statement | undefined {
   const into = tokens.findIndex(
     ({ source }, i) => source === 'INTO' && new TokenReader(tokens, i).take('INTO', 'OUTFILE', 'S3'),
   )
   if (into < 0) return undefined
-  const reader = new TokenReader(tokens, into + 3)
+  const reader = new TokenReader(tokens, into + 3, quoting)
   const uri = reader.takeLiteral()
   if (uri === undefined) return invalid("a URI in quotes must follow, such as 's3://bucket/prefix'")
   const options = readSaveOptions(reader, (from, to) => statement.slice(from, to))
@@ -231,8 +231,8 @@ function parseSave(statement: string, tokens: readonly Token[]): S3Statement | u
           line.lineEnd,
     serverStatement: (path, columns) =>
       format === 'csv'
-        ? csvStatement(query, columns, path, kept.join(' '))
-        : `${begin}INTO OUTFILE ${literal(path)} ${kept.join(' ')} ${rest}`,
+        ? csvStatement(query, columns, literalFor(quoting, path), kept.join(' '))
+        : `${begin}INTO OUTFILE ${literalFor(quoting, path)} ${kept.join(' ')} ${rest}`,
   }
 }
 
@@ -252,10 +252,10 @@ function mayBeForS3(statement: string): boolean {
 }
 
 /** @returns undefined for statements that the server runs as they are */
-export function parseS3Statement(statement: string): S3Statement | undefined {
+export function parseS3Statement(statement: string, quoting = DEFAULT_QUOTING): S3Statement | undefined {
   if (!mayBeForS3(statement)) return undefined
-  const tokens = [...tokensOf(statement)]
-  const found = parseLoad(statement, tokens) ?? parseSave(statement, tokens)
+  const tokens = [...tokensOf(statement, quoting)]
+  const found = parseLoad(statement, tokens, quoting) ?? parseSave(statement, tokens, quoting)
   if (found === undefined || found.kind === 'invalid' || !isFollowed(tokens)) return found
   return invalid('a statement for S3 cannot be sent together with others')
 }

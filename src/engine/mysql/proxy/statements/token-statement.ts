@@ -2,7 +2,7 @@
  * `CREATE USER jane IDENTIFIED WITH AWSAuthenticationPlugin AS 'RDS'`, also in `ALTER USER`. The server does not have the plugin, so such
  * accounts get an authentication of its own. Pure.
  */
-import { type Token, tokensOf } from '../../wire/lexer.ts'
+import { DEFAULT_QUOTING, type Token, tokensOf } from '../../wire/lexer.ts'
 
 const PLUGIN = 'awsauthenticationplugin'
 
@@ -10,11 +10,14 @@ const isPlugin = ({ kind, source }: Token): boolean =>
   (kind === 'symbol' ? source : source.replace(/^(['"`])(.*)\1$/s, '$2')).toLowerCase() === PLUGIN
 
 /** @returns the statement with another authentication; undefined for other statements */
-export function parseTokenStatement(statement: string): ((authentication: string) => string) | undefined {
+export function parseTokenStatement(
+  statement: string,
+  quoting = DEFAULT_QUOTING,
+): ((authentication: string) => string) | undefined {
   if (!/awsauthenticationplugin/i.test(statement)) return
   const [verb, object] = tokensOf(statement)
   if ((verb?.source !== 'CREATE' && verb?.source !== 'ALTER') || object?.source !== 'USER') return
-  const tokens = [...tokensOf(statement)]
+  const tokens = [...tokensOf(statement, quoting)]
   const parts = tokens.flatMap((token, i) => {
     const [identified, method] = [tokens[i - 2], tokens[i - 1]]
     if (!isPlugin(token) || identified?.source !== 'IDENTIFIED' || method?.source !== 'WITH') return []
