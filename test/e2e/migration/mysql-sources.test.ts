@@ -144,6 +144,7 @@ describe('imports of MySQL servers', { skip: await mysqlProblem() }, () => {
       CREATE VIEW blog.recent AS SELECT * FROM blog.posts; CREATE USER blog IDENTIFIED BY 'secret'; GRANT ALL ON blog.* TO blog;
       CREATE DATABASE old; USE old; CREATE TABLE void (id INT) ENGINE=BLACKHOLE; CREATE PROCEDURE ranks() SELECT 1 AS rank;
       CREATE TABLE pairs (a INT, b INT AUTO_INCREMENT, PRIMARY KEY (a, b)) ENGINE=MyISAM;
+      CREATE TABLE blog.places SELECT ST_GeomFromText('POINT(1 2)', 39) AS odd, ST_GeomFromText('POINT(1 2)', 4326) AS known;
       CREATE TABLE blog.gone (id INT); CREATE VIEW blog.stale AS SELECT * FROM blog.gone; DROP TABLE blog.gone`)
     const inspect = (change: Partial<SourceServer>, follows = true) =>
       importer.inspect({ ...source.server, ...change }, { ...INSPECTION, version: '8.4', follows })
@@ -171,6 +172,7 @@ describe('imports of MySQL servers', { skip: await mysqlProblem() }, () => {
     const channel = { id: 'once', source: { ...source.server, ...login }, isManaged: false }
     const notes = await importer.copy(target.local, channel, { follows: false, jobs: 4 }, stepContext())
     assert.match(textOf(notes), /definers are created .*: root@localhost/)
+    assert.match(textOf(notes), /reference systems of: blog.places.odd \(SRID 39\)$/m)
     assert.equal(await target.run('SELECT * FROM Blog.Recent'), '7')
 
     await target.run('DROP DATABASE blog; DROP USER root@localhost')

@@ -11,6 +11,7 @@ import type { Definition } from '../catalog/definitions.ts'
 import { FindingList } from '../catalog/findings.ts'
 import { hasWildcardGrants, readGrantTables } from '../catalog/grant-tables.ts'
 import type { LogPosition } from '../catalog/log-position.ts'
+import { noteMissingSystems } from '../catalog/spatial-systems.ts'
 import { StatementEditor } from '../catalog/statement-editor.ts'
 import { isTransactional, listTables, quotedName, shownName, type Table } from '../catalog/tables.ts'
 import { compareAccounts, readSourceGrants } from '../compare/account-comparison.ts'
@@ -171,6 +172,7 @@ export const copyServer: Importer['copy'] = async (target, channel, { follows, j
   const counters = await readCounters(control)
   await copy(tables.filter(isTransactional))
   sessions.dispose()
+  await noteMissingSystems(writers[0]!, tables, findings)
 
   announce('creating triggers and accounts')
   await applyStopwords(writers[0]!, catalog.definitions)

@@ -2,7 +2,7 @@
 import { isAscii, isUtf8 } from 'node:buffer'
 import { type ColumnDefinition, labelsOf } from '../catalog/column-definitions.ts'
 import { type FindingList, note } from '../catalog/findings.ts'
-import { BUILT_IN_SRID_MAX, isSpatialType } from '../catalog/spatial-systems.ts'
+import { BUILT_IN_SRID_MAX, isSpatialType, SPATIAL_SYSTEMS } from '../catalog/spatial-systems.ts'
 import type { StatementEditor } from '../catalog/statement-editor.ts'
 import { DUPLICATE_CHARACTERS, hasUnassignedCodes } from '../catalog/unicode-round-trip.ts'
 import { type DumpedTable, insertedValues } from './dumped-table.ts'
@@ -26,10 +26,6 @@ const UNASSIGNED = note('a "?" may stand for a code without a Unicode character 
 const EMPTY_LABEL = note(
   "dumps do not tell the label '' from an ENUM's error value or an absent SET member in",
   FROM_SERVER,
-)
-const SPATIAL_SYSTEMS = note(
-  'spatial functions will fail, as clusters lack the spatial reference systems of',
-  'transform the geometries',
 )
 
 /** Whether a dump in the character set `ofDump` has all the characters of a column in `ofColumn`. */
