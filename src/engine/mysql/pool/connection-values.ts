@@ -12,7 +12,7 @@ import { effectsOfText, type SqlText } from './program-uses.ts'
 import type { Request } from './request.ts'
 import type { MysqlConnection } from './server-connection.ts'
 import type { SessionState } from './session-state.ts'
-import { COUNTERS_PIN } from './session-status.ts'
+import { COUNTERS_PIN, haveSameCipher, type TlsStatus, tlsStatusOf } from './session-status.ts'
 import { firesCascadeTriggers } from './state-tracking.ts'
 import type { Statement } from './statement-effects.ts'
 import { standInFor } from './substitutions.ts'
@@ -112,12 +112,12 @@ export function admitStatusReads(
   statements: readonly Statement[],
   state: SessionState,
   server: MysqlConnection,
-  hasTls: boolean,
+  ofClient: TlsStatus,
 ): void {
-  if (!hasTls && statements.some(({ status }) => status?.evaluatesTls))
+  if (statements.some(({ status }) => status?.evaluatesTls) && !haveSameCipher(ofClient, tlsStatusOf(server.socket)))
     throw clientError(
       'Unsupported',
-      "This session has no TLS, but the statement would see that of the proxy's own connection: use SHOW STATUS LIKE",
+      "The statement would see the TLS of the proxy's own connection, which differs from this session's: use SHOW STATUS LIKE",
     )
   if (!statements[0]!.status?.namesLastQuery || state.hasLastQueryOn(server)) return
   state.pins.set(COUNTERS_PIN)

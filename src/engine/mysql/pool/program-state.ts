@@ -71,7 +71,7 @@ const LOST_STATE = 'The proxy has lost session state that a routine, trigger or 
 const MISROUTED =
   'The proxy ran a routine or view on a reader just after it was changed: its writes or locks may be missing'
 
-const TRANSIENT = 'a routine or trigger that was dropped before the proxy could analyze it'
+const TRANSIENT = 'a routine, trigger or view that was dropped before the proxy could analyze it'
 
 const isConfirmed = ({ uses, assumed, check: { snapshot } }: Batch): boolean =>
   snapshot !== undefined && !uses.exceed(snapshot.catalog, assumed, UNREPORTED | uses.writerFlags)

@@ -117,7 +117,7 @@ export class ProgramUses {
       if (before.catalog.has(key) || after.catalog.has(key)) return true
       const name = nameInKey(key)
       if (isKeyOf('function', key) && (RESERVED_WORDS.has(name) || isReadingFunction(name))) return false
-      return types.some((type) => isKeyOf(type === 'trigger' ? 'write' : type, key))
+      return types.some((type) => isKeyOf(type === 'trigger' ? 'write' : type === 'view' ? 'read' : type, key))
     }
     return (
       this.unseen !== undefined ||

@@ -111,11 +111,11 @@ export class MysqlConnection implements ServerConnection {
   position = ''
   isClosed = false
   endedBy: Error | undefined
-  readonly #socket: Socket
+  readonly socket: Socket
   readonly #own: OwnCommand[] = []
 
   constructor(socket: Socket, target: ServerTarget, capabilities: number) {
-    this.#socket = socket
+    this.socket = socket
     this.target = target
     this.capabilities = capabilities
 
@@ -197,7 +197,7 @@ export class MysqlConnection implements ServerConnection {
     if (this.exchange.responses.isComplete && !this.exchange.awaitsClient) {
       this.channel.write(commandPacket(COMMAND.quit))
       this.channel.close()
-    } else this.#socket.destroy()
+    } else this.socket.destroy()
     this.#ended()
   }
 

@@ -1,5 +1,6 @@
 /** `SHOW SESSION STATUS`, which describes a server connection. Reading counters pins, and TLS rows get the client's values. No I/O. */
-import type { TLSSocket } from 'node:tls'
+import type { Socket } from 'node:net'
+import { TLSSocket } from 'node:tls'
 import type { Token } from '../wire/lexer.ts'
 import { encodeString, stringEnd } from '../wire/messages.ts'
 
@@ -50,8 +51,8 @@ const WITHOUT_TLS: TlsStatus = new Map([
   ...['default_timeout', 'sessions_reused', 'verify_depth', 'verify_mode'].map((name) => [`Ssl_${name}`, '0'] as const),
 ])
 
-export function tlsStatusOf(socket: TLSSocket | undefined): TlsStatus {
-  if (socket === undefined) return WITHOUT_TLS
+export function tlsStatusOf(socket: Socket): TlsStatus {
+  if (!(socket instanceof TLSSocket)) return WITHOUT_TLS
   return new Map([
     ['Ssl_cipher', socket.getCipher().name],
     ['Ssl_version', socket.getProtocol() ?? ''],
@@ -59,6 +60,9 @@ export function tlsStatusOf(socket: TLSSocket | undefined): TlsStatus {
     ['Tls_sni_server_name', socket.servername || ''],
   ])
 }
+
+export const haveSameCipher = (a: TlsStatus, b: TlsStatus): boolean =>
+  ['Ssl_cipher', 'Ssl_version'].every((name) => a.get(name) === b.get(name))
 
 /** Returns a row with the client's value, or undefined unless it consists of a TLS variable's name and value. */
 export function withTlsStatus(row: Buffer, isBinary: boolean, status: TlsStatus): Buffer | undefined {

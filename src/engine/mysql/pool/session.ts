@@ -5,7 +5,6 @@
  */
 
 import type { Socket } from 'node:net'
-import type { TLSSocket } from 'node:tls'
 import { Channel } from '../../../ipc/channel.ts'
 import { type PoolClient, PoolError, type PooledSession } from '../../interface/pool-protocol.ts'
 import { readChangeUser } from '../wire/handshake.ts'
@@ -288,11 +287,10 @@ export class Session implements PooledSession, Borrower, Killable {
   #send(request: Request, server: MysqlConnection): Relay {
     const dispatcher = this.#dispatcher
     const catalog = request.isPartial ? dispatcher.catalogOf(server) : undefined
-    const { hasTls } = this.#handshake
     const { statements } = subjectOf(request, this.#state).analysis
     const readsStatus = request.type !== COMMAND.prepare && statements.some(({ status }) => status !== undefined)
-    if (readsStatus) admitStatusReads(statements, this.#state, server, hasTls)
-    const tlsStatus = readsStatus ? tlsStatusOf(hasTls ? (this.#socket as TLSSocket) : undefined) : undefined
+    const tlsStatus = readsStatus ? tlsStatusOf(this.#socket) : undefined
+    if (tlsStatus !== undefined) admitStatusReads(statements, this.#state, server, tlsStatus)
     const relay = new Relay(request, this.#state, server, this.#channel, this.#capabilities, catalog)
     relay.tlsStatus = tlsStatus
     const isForwarded = dispatcher.splits && dispatcher.lease.role === 'writer'

@@ -7,7 +7,7 @@ export interface Definition {
   readonly name: string
   /** Empty if the user may not read it. */
   readonly body: string
-  /** The own name of a routine or trigger, and the time of its creation. */
+  /** The own name of a routine or trigger, and the time of its creation. A view has a checksum instead. */
   readonly creation?: string
 }
 
@@ -47,7 +47,14 @@ const PROGRAMS = [
     'action_statement',
     'CONCAT(trigger_name, created)',
   ),
-  rowsOf('views', "_ascii'view'", 'table_schema', 'table_name', 'view_definition'),
+  rowsOf(
+    'views',
+    "_ascii'view'",
+    'table_schema',
+    'table_name',
+    'view_definition',
+    'CONCAT(table_name, CRC32(view_definition))',
+  ),
 ]
 const LOCAL_TABLES = `${rowsOf('tables', "_ascii'local'", 'table_schema', 'table_name', 'NULL')}
   AND engine IN (_ascii'MEMORY', _ascii'FEDERATED')`

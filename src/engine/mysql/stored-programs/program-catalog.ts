@@ -46,7 +46,7 @@ const keysOf = ({ type, schema, name }: Definition): string[] =>
 const SLICE_MS = 5
 /** An entry of a summary is `DIGEST:WORD:FLAGS`. The digest begins with the first letter of its kind. */
 const ENTRY = /([\w-]+):(\d+):(\d+)/g
-/** A further entry identifies each routine and trigger, and begins with the first letter of its type. */
+/** A further entry identifies each routine, trigger and view, and begins with the first letter of its type. */
 const CREATION = /#[\w-]+/g
 const digestOf = (key: string): string => key[0] + hash('sha256', key, 'base64url').slice(0, 8)
 
@@ -155,7 +155,7 @@ export class ProgramCatalog {
     return this.#effects.has(key) || this.#inSummary(key) !== undefined
   }
 
-  /** Returns the number of routines or triggers that an earlier catalog lacks. */
+  /** Returns the number of programs of a type that an earlier catalog lacks. */
   countNew(type: Definition['type'], earlier: ProgramCatalog): number {
     return [...this.#creations.difference(earlier.#creations)].filter((entry) => entry[1] === type[0]).length
   }
@@ -176,6 +176,10 @@ export class ProgramCatalog {
   effectsOfAny(mayCall: boolean): Effects {
     const { procedures, triggers, others } = this.#total
     return combine(combine(others, triggers), mayCall ? procedures : NO_EFFECTS)
+  }
+
+  get effectsOfQueries(): Effects {
+    return this.#total.others
   }
 
   get effectsOfTriggers(): Effects {

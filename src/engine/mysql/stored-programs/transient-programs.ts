@@ -1,11 +1,13 @@
-/** Finds signs of a routine or trigger that was created after one reading of the catalog, and dropped before a later one. Pure. */
+/** Finds signs of a routine, trigger or view that was created after one reading of the catalog, and dropped before a later one. Pure. */
 import type { ProgramCatalog } from './program-catalog.ts'
+import { EFFECT } from './program-effects.ts'
 
 /** The counters of the statements that remove each type. */
 const DROPS = {
   function: ['Com_drop_function', 'Com_drop_db'],
   procedure: ['Com_drop_procedure', 'Com_drop_db'],
   trigger: ['Com_drop_trigger', 'Com_drop_table', 'Com_drop_db'],
+  view: ['Com_drop_view', 'Com_drop_db'],
 }
 
 export type TransientType = keyof typeof DROPS
@@ -27,6 +29,10 @@ export interface Snapshot {
 export const hasCreations = (before: Counters, after: Counters): boolean =>
   TYPES.some((type) => before[`Com_create_${type}`] !== after[`Com_create_${type}`])
 
+/** Deployments replace views all the time, so these count only if they could have called a function with state. */
+const hasStatefulFunction = ({ catalog }: Snapshot): boolean =>
+  (catalog.effectsOfQueries.flags & (EFFECT.namesVariables | EFFECT.takesLocks)) !== 0
+
 /** Returns the types with a drop, and with more creations than new programs. Failed and running statements count too. */
 export function transientTypes(before: Snapshot, after: Snapshot): readonly TransientType[] {
   if (before.instance !== after.instance) return []
@@ -35,6 +41,7 @@ export function transientTypes(before: Snapshot, after: Snapshot): readonly Tran
     const created = rise(`Com_create_${type}`)
     return (
       created > 0 &&
+      (type !== 'view' || [before, after].some(hasStatefulFunction)) &&
       DROPS[type].some((name) => rise(name) > 0) &&
       created > after.catalog.countNew(type, before.catalog)
     )

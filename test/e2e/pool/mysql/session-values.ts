@@ -157,7 +157,10 @@ export function sessionValueTests(servers: Servers): void {
       }
       const evaluated =
         "SELECT variable_value FROM performance_schema.session_status WHERE variable_name = 'Ssl_cipher'"
-      await assert.rejects((await servers.connect()).query(evaluated), { errno: 1235 })
+      for (const options of [{}, { ssl }])
+        await assert.rejects((await servers.connect(options)).query(evaluated), { errno: 1235 })
+      const modern = await servers.connect({ ssl: { rejectUnauthorized: false } })
+      assert.equal(await scalar(modern, evaluated), (await statusOf(modern, filter)).Ssl_cipher)
       assert.equal(await servers.pinned(), 0)
     })
 

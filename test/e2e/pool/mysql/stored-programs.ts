@@ -274,6 +274,18 @@ export function storedProgramTests(servers: Servers): void {
       }
     })
 
+    it('notices such a view', async () => {
+      const [direct, client] = [await connect('author', 'direct'), await connect('author', 'read-write')]
+      const stranger = await connect('author', 'read-write')
+      for (const sql of ["SET @tenant = 'old'", 'BEGIN']) await client.query(sql)
+      await direct.query("CREATE VIEW fleeting AS SELECT enter('new')")
+      for (const sql of ['SELECT * FROM fleeting', 'COMMIT AND CHAIN']) await client.query(sql)
+      await direct.query('DROP VIEW fleeting')
+      await client.query('COMMIT')
+      await stranger.query('DO 0')
+      await assert.rejects(scalar(client, TENANT), { errno: 1152 })
+    })
+
     it('does not take a replaced trigger for one that it has missed', async (t) => {
       const direct = await connect('author', 'direct')
       const create = 'CREATE TRIGGER marking AFTER INSERT ON late FOR EACH ROW DO 0'
