@@ -1,7 +1,7 @@
 /** For comparison: PostgreSQL on a local disk with streaming standbys, with the same binaries. */
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { EndpointClient } from '../../test/support/chaos/endpoint-client.ts'
+import { EndpointClient } from '../../test/support/load/endpoint-client.ts'
 import { engineProcesses, signalAll } from '../../test/support/region/instance-processes.ts'
 import { DiskServer } from '../pgbench/disk-server.ts'
 import type { Reach } from '../pgbench/load.ts'

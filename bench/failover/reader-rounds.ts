@@ -2,8 +2,9 @@
  * Kills the writers of idle clusters with few and with many readers in turn, to measure how the number of readers affects a
  * failover. The other clusters are stopped meanwhile.
  */
-import { EndpointNames } from '../../test/support/chaos/endpoint-client.ts'
+
 import { pause, until } from '../../test/support/harness/waiting.ts'
+import { EndpointNames } from '../../test/support/load/endpoint-client.ts'
 import { identities, signalAll } from '../../test/support/region/instance-processes.ts'
 import { RegionHome } from '../../test/support/region/region-home.ts'
 import { LITTLE, PROBE_ANSWER_MS_MAX, PROBE_SCHEMA, WriteProbe } from '../cluster/write-probe.ts'

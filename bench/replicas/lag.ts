@@ -2,8 +2,9 @@
  * Measures how long a reader does not show acknowledged commits. One session on the writer increments a number, and one on the
  * reader polls it. Both are in one process, with the same clock.
  */
-import type { EndpointClient } from '../../test/support/chaos/endpoint-client.ts'
+
 import { pause } from '../../test/support/harness/waiting.ts'
+import type { EndpointClient } from '../../test/support/load/endpoint-client.ts'
 
 export const BEAT_SCHEMA = 'CREATE TABLE beat (id int PRIMARY KEY, number int); INSERT INTO beat VALUES (1, 0)'
 

@@ -1,5 +1,5 @@
 import type pg from 'pg'
-import { EndpointClient } from '../chaos/endpoint-client.ts'
+import { EndpointClient } from '../load/endpoint-client.ts'
 import type { Writer } from './dialects.ts'
 
 /** Far above any pause that a test expects. */

@@ -9,11 +9,12 @@ import pg from 'pg'
 import type { EndpointType } from '../../../src/gateway/endpoint-name.ts'
 import { MASTER } from '../engines/postgres-instance.ts'
 import type { RegionHome } from '../region/region-home.ts'
-import type { EndpointLogin } from './chaos-database.ts'
 
 const CONNECT_MS_MAX = 2000
 
-export interface ChaosEndpoint {
+export type EndpointLogin = ReturnType<EndpointNames['login']>
+
+export interface Endpoint {
   readonly name: string
   readonly port: number
   readonly type: EndpointType
@@ -23,9 +24,9 @@ export interface ChaosEndpoint {
 export class EndpointNames {
   readonly #home: RegionHome
   readonly #password: string
-  readonly endpoints: readonly ChaosEndpoint[]
+  readonly endpoints: readonly Endpoint[]
 
-  private constructor(home: RegionHome, password: string, endpoints: readonly ChaosEndpoint[]) {
+  private constructor(home: RegionHome, password: string, endpoints: readonly Endpoint[]) {
     this.#home = home
     this.#password = password
     this.endpoints = endpoints
@@ -54,7 +55,7 @@ export class EndpointNames {
     )
   }
 
-  the(type: EndpointType): ChaosEndpoint {
+  the(type: EndpointType): Endpoint {
     const endpoint = this.endpoints.find((each) => each.type === type)
     if (endpoint === undefined) throw new Error(`there is no endpoint of type ${type}`)
     return endpoint
@@ -69,7 +70,7 @@ export class EndpointNames {
   }
 
   /** @param answerMsMax the timeout of each query */
-  login({ name, port }: ChaosEndpoint, answerMsMax: number): EndpointLogin {
+  login({ name, port }: Endpoint, answerMsMax: number) {
     return {
       host: this.#resolve(name),
       port,
@@ -82,7 +83,7 @@ export class EndpointNames {
   }
 
   /** Connects to PostgreSQL. */
-  async connect(endpoint: ChaosEndpoint, answerMsMax: number): Promise<EndpointClient> {
+  async connect(endpoint: Endpoint, answerMsMax: number): Promise<EndpointClient> {
     return EndpointClient.connect(clientConfig(this.login(endpoint, answerMsMax)))
   }
 }
