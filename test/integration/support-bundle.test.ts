@@ -1,4 +1,4 @@
-/** `borealis support-bundle` in a home whose region is down. `test/e2e/hosts/monitoring.test.ts` has running hosts. */
+/** `borealis support-bundle` in a home whose region is down. `test/robustness/workloads/prometheus.ts` has running hosts. */
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'

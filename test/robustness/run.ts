@@ -21,7 +21,7 @@ class System<T extends Topology, R extends object> implements AsyncDisposable {
   readonly #workloads = new Map<string, RunningWorkload<R>>()
   #topology: T | undefined
 
-  async start(scenario: Scenario<T, R>, names: readonly string[]): Promise<void> {
+  async start(scenario: Scenario<T, R>, names: readonly string[], test: TestContext): Promise<void> {
     const topology = this.#resources.use(await scenario.topology())
     this.#topology = topology
     for (const name of names) this.#workloads.set(name, await scenario.workloads[name]!(topology, this.#resources))
@@ -29,6 +29,16 @@ class System<T extends Topology, R extends object> implements AsyncDisposable {
     for (const workload of this.#workloads.values()) await workload.start?.()
     await topology.grow?.()
     await Promise.all(this.#workloads.values().map((workload) => workload.grown?.()))
+    for (const [name, { checks = {} }] of this.#workloads)
+      for (const [what, check] of Object.entries(checks)) {
+        let checked: Promise<unknown> | undefined
+        await test.test(`${name}: ${what}`, async () => {
+          checked = check()
+          await checked
+        })
+        // Later checks build on it.
+        await checked
+      }
   }
 
   /** @returns the workloads that have failed */
@@ -99,7 +109,7 @@ export function runScenario<T extends Topology, R extends object>(title: string,
         // The empty name stands for all workloads.
         let failed = ['']
         try {
-          if (isNew) await system.start(scenario, names)
+          if (isNew) await system.start(scenario, names, test)
           const failedAcross = await system.inject(fault, new Random(seed).fork(fault.name), test)
           if (index === faults.length - 1 && failedAcross.length === 0) await system.finish()
           failed = failedAcross

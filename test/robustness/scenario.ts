@@ -22,6 +22,8 @@ export interface RunningWorkload<R> {
   /** Called when the topology has started, and again when it has grown. */
   start?(): Promise<unknown>
   grown?(): Promise<unknown>
+  /** Subtests that need no fault. They run one after the other, before the first fault. */
+  readonly checks?: Readonly<Record<string, () => Promise<unknown>>>
   /**
    * Checks a guarantee across one fault. `inject` resolves when all workloads have called it, and the fault has begun. Its `heal`
    * resolves when all have called that too, and the topology has recovered.

@@ -4,12 +4,12 @@ import assert from 'node:assert/strict'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { after, afterEach, before, describe, it } from 'node:test'
+import { after, before, describe, it } from 'node:test'
 import { homeAt } from '../../../src/host/home/home.ts'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
 import { type BackedUpCluster, backedUpCluster } from '../../support/hosts/hosts-ledger.ts'
-import { HostsRegion, type RegionHost, skewedClock } from '../../support/hosts/hosts-region.ts'
-import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
+import { type RegionHost, skewedClock } from '../../support/hosts/hosts-region.ts'
+import { hostsProblem, suiteHosts } from '../../support/hosts/loaded-hosts.ts'
 import { eventually } from '../../support/hosts/outside-machine.ts'
 
 /** Each host's clock is ahead of that of the host before, which shortens the wait for the heartbeat. */
@@ -17,9 +17,9 @@ const SKEW_MS = 40_000
 
 describe('a region that was restored elsewhere', {
   skip: (await hostsProblem()) || ((await mysqlProblem()) ?? false),
-}, () => {
+}, async () => {
   let store: string
-  let region: HostsRegion
+  const region = await suiteHosts(3)
   let demo: BackedUpCluster
   let multi: BackedUpCluster
 
@@ -30,7 +30,6 @@ describe('a region that was restored elsewhere', {
 
   before(async () => {
     store = mkdtempSync(join(tmpdir(), 'borealis-replaced-'))
-    region = await HostsRegion.create(3)
     for (const [i, { home }] of region.hosts.entries())
       Object.assign(home.environment, { BOREALIS_BACKUP_STORE: store, ...skewedClock(i * SKEW_MS) })
     const old = region.host(1)
@@ -48,12 +47,8 @@ describe('a region that was restored elsewhere', {
     await old.statusWhen('all have a backup', ({ clusters }) => clusters.every(({ backup }) => backup?.latest != null))
     await Promise.all([demo.ledger.stop(), multi.ledger.stop()])
   })
-  afterEach((t) => {
-    if (!t.passed) console.log(region.logs())
-  })
   after(async () => {
     await Promise.all([demo?.ledger.stop(), multi?.ledger.stop()])
-    await region?.[Symbol.asyncDispose]()
     rmSync(store, { recursive: true, force: true })
   })
 

@@ -7,14 +7,14 @@
 import assert from 'node:assert/strict'
 import { symlinkSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { after, afterEach, before, describe, it } from 'node:test'
+import { after, before, describe, it } from 'node:test'
 import { enginesFolder } from '../../../src/engine/installation/engines-folder.ts'
 import { ENGINE_MAJOR } from '../../../src/records/clusters/dsql-records.ts'
 import type { DsqlClusterStatus } from '../../../src/region/messages/dsql-messages.ts'
 import { RegionDsqlCluster } from '../../support/dsql/dsql-region.ts'
 import { installed } from '../../support/engines/postgres-instance.ts'
-import { HostsRegion, type RegionHost } from '../../support/hosts/hosts-region.ts'
-import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
+import type { RegionHost } from '../../support/hosts/hosts-region.ts'
+import { hostsProblem, suiteHosts } from '../../support/hosts/loaded-hosts.ts'
 import { eventually } from '../../support/hosts/outside-machine.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
 import { OrdinaryUser } from '../../support/security/ordinary-user.ts'
@@ -22,8 +22,8 @@ import { OrdinaryUser } from '../../support/security/ordinary-user.ts'
 const TABLE = 'CREATE TABLE entries (id int PRIMARY KEY)'
 const UP = ['--no-demo', '--copies', '1', '--memory-mib', '256']
 
-describe('a DSQL cluster on three hosts', { skip: await hostsProblem() }, () => {
-  let region: HostsRegion
+describe('a DSQL cluster on three hosts', { skip: await hostsProblem() }, async () => {
+  const region = await suiteHosts(3)
 
   const sql = (host: RegionHost, statement: string, ...options: readonly string[]): Promise<string> =>
     host.borealis('dsql', 'psql', 'shop', ...options, '-Atc', statement)
@@ -31,15 +31,10 @@ describe('a DSQL cluster on three hosts', { skip: await hostsProblem() }, () => 
     (await host.home.status()).dsqlClusters?.[0] ?? assert.fail('there is no cluster')
 
   before(async () => {
-    region = await HostsRegion.create(3)
     await region.host(1).up('--no-demo')
     await region.grow()
     await region.host(2).borealis('dsql', 'create', 'shop')
   })
-  afterEach((t) => {
-    if (!t.passed) console.log(region.logs())
-  })
-  after(() => region?.[Symbol.asyncDispose]())
 
   it('has each instance on another host, and all endpoints by name on every host', async () => {
     const { base, processors, endpoint } = await statusOn(region.host(3))

@@ -1,13 +1,13 @@
 // e2e: release, alone
 /** The witness of a global cluster grows to three hosts, and loses some. The other two regions are a machine each. */
 import assert from 'node:assert/strict'
-import { after, afterEach, before, describe, it, type TestContext } from 'node:test'
+import { before, describe, it } from 'node:test'
 import { homeAt } from '../../../src/host/home/home.ts'
 import { storedMembers } from '../../../src/host/peers/cross-region-folder.ts'
 import { figuresOf } from '../../../src/region/cross-region/etcd-status.ts'
 import { until } from '../../support/harness/waiting.ts'
-import { HostsRegion, type RegionHost, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
-import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
+import { type RegionHost, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
+import { hostsProblem, suiteHosts } from '../../support/hosts/loaded-hosts.ts'
 
 const membersOn = ({ home }: RegionHost): string[] => storedMembers(homeAt(home.root))
 
@@ -19,12 +19,11 @@ async function untilVoting(asked: RegionHost, count: number, notOn?: RegionHost)
   return crossRegionEtcd[0]?.host
 }
 
-describe('a cross-region etcd with a voter of several hosts', { skip: await hostsProblem() }, () => {
-  let machines: HostsRegion
+describe('a cross-region etcd with a voter of several hosts', { skip: await hostsProblem() }, async () => {
+  const machines = await suiteHosts(5)
   const host = (number: number) => machines.host(number)
 
   before(async () => {
-    machines = await HostsRegion.create(5)
     const regions = [host(4), host(5), host(1)] as const
     const [east, west, witness] = regions
     for (const [index, { home }] of regions.entries()) home.environment.BOREALIS_REGION = `local-${index + 1}`
@@ -39,8 +38,6 @@ describe('a cross-region etcd with a voter of several hosts', { skip: await host
     await west.borealis('global', 'add', 'world', 'standby')
     await east.borealis('global', 'modify', 'world', '--witness', 'local-3', '--auto-failover')
   })
-  afterEach((test) => void ((test as TestContext).passed || console.log(machines.logs())))
-  after(() => machines?.[Symbol.asyncDispose]())
 
   it('keeps its member when the region grows, and reaches it from another manager', async () => {
     const before = membersOn(host(1))

@@ -5,10 +5,10 @@ import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { after, afterEach, before, describe, it } from 'node:test'
+import { describe, it } from 'node:test'
 import { until } from '../../support/harness/waiting.ts'
-import { HostsRegion, isComplete, type RegionHost, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
-import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
+import { isComplete, type RegionHost, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
+import { hostsProblem, suiteHosts } from '../../support/hosts/loaded-hosts.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
 const read = (name: string): string => readFileSync(join(ROOT, 'deploy', name), 'utf8')
@@ -25,8 +25,8 @@ function unitCommand(name: string): string[] {
   return line.split(' ').flatMap((word) => (word.startsWith('$') ? MEMORY : word.replace('/opt/borealis', ROOT)))
 }
 
-describe('the files for deployments', { skip: await hostsProblem() }, () => {
-  let region: HostsRegion
+describe('the files for deployments', { skip: await hostsProblem() }, async () => {
+  const region = await suiteHosts(3)
   const running = new Map<RegionHost, ChildProcess>()
 
   /** Has neither `HOME` nor a locale. */
@@ -61,14 +61,6 @@ describe('the files for deployments', { skip: await hostsProblem() }, () => {
     const command = ['psql', '-h', host.machine.address, '-U', 'postgres', '-Atc', statement]
     return (await region.host(1).machine.run(command, { env: { ...process.env, PGPASSWORD } })).trim()
   }
-
-  before(async () => {
-    region = await HostsRegion.create(3)
-  })
-  afterEach((context) => {
-    if (!context.passed) console.log(region.logs())
-  })
-  after(() => region?.[Symbol.asyncDispose]())
 
   it('let the services of Compose form a region, whose hosts all lead to the writer', async () => {
     const script = ['sh', join(ROOT, 'deploy/start-host.sh')]

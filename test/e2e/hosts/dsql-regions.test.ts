@@ -1,7 +1,7 @@
 // e2e: release, alone
 /** A DSQL cluster with one peer in a region of three hosts. The other peer and the witness are on a machine each. */
 import assert from 'node:assert/strict'
-import { after, afterEach, before, describe, it, type TestContext } from 'node:test'
+import { before, describe, it } from 'node:test'
 import { until } from '../../support/harness/waiting.ts'
 import {
   HostsRegion,
@@ -10,7 +10,7 @@ import {
   SETTLE_MS_MAX,
   THIS_CHECKOUT,
 } from '../../support/hosts/hosts-region.ts'
-import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
+import { hostsProblem, logOnFailure, suiteHosts } from '../../support/hosts/loaded-hosts.ts'
 import { checkOut, historyProblem } from '../../support/released-homes/released-code.ts'
 
 const RELEASE = '747564c3'
@@ -51,16 +51,13 @@ async function createPeers(east: RegionHost, west: RegionHost): Promise<void> {
   await ask(east, 'CREATE TABLE IF NOT EXISTS numbers (id int PRIMARY KEY)', /CREATE TABLE/)
 }
 
-describe('a DSQL cluster in two regions, one of which has several hosts', { skip }, () => {
-  let machines: HostsRegion
+describe('a DSQL cluster in two regions, one of which has several hosts', { skip }, async () => {
+  const machines = await suiteHosts(5)
   const west = () => machines.host(4)
 
   before(async () => {
-    machines = await HostsRegion.create(5)
     await startRegions(machines)
   })
-  afterEach((test) => void ((test as TestContext).passed || console.log(machines.logs())))
-  after(() => machines?.[Symbol.asyncDispose]())
 
   it('accepts writes in both regions', async () => {
     await createPeers(machines.host(1), west())
@@ -94,29 +91,25 @@ describe('a DSQL cluster in two regions, one of which has several hosts', { skip
 
 it(`such a cluster of ${RELEASE} keeps its rows in a rolling upgrade`, {
   skip: skip || historyProblem(RELEASE),
-}, async () => {
+}, async (t) => {
   using released = checkOut(RELEASE)
   await using machines = await HostsRegion.create(5)
   for (const host of machines.hosts) host.checkout = released.path
   const [east, west, witness] = [machines.host(1), machines.host(4), machines.host(5)]
-  try {
-    await startRegions(machines)
-    await createPeers(east, west)
-    await writeInBoth(east, west, 1)
-    const status = await east.home.status()
-    const manager = machines.host(status.machines.find((each) => each.manager === 'active')?.name)
-    const standbys = machines.others(manager, west, witness)
-    for (const host of [...standbys, manager, west, witness]) {
-      if (host === manager) await writeInBoth(east, west, 2)
-      await host.borealis('down')
-      host.checkout = THIS_CHECKOUT
-      await host.up('--no-demo')
-      await east.statusWhen(`${host.machine.name} is back`, isComplete)
-    }
-    await writeInBoth(east, west, 3)
-    await witness.statusWhen('the witness has deleted its readable copy', (now) => !now.dsqlWitnesses?.length)
-  } catch (error) {
-    console.log(machines.logs())
-    throw error
+  logOnFailure(t, machines)
+  await startRegions(machines)
+  await createPeers(east, west)
+  await writeInBoth(east, west, 1)
+  const status = await east.home.status()
+  const manager = machines.host(status.machines.find((each) => each.manager === 'active')?.name)
+  const standbys = machines.others(manager, west, witness)
+  for (const host of [...standbys, manager, west, witness]) {
+    if (host === manager) await writeInBoth(east, west, 2)
+    await host.borealis('down')
+    host.checkout = THIS_CHECKOUT
+    await host.up('--no-demo')
+    await east.statusWhen(`${host.machine.name} is back`, isComplete)
   }
+  await writeInBoth(east, west, 3)
+  await witness.statusWhen('the witness has deleted its readable copy', (now) => !now.dsqlWitnesses?.length)
 })

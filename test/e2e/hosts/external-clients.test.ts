@@ -4,15 +4,15 @@ import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { after, afterEach, before, describe, it } from 'node:test'
+import { after, before, describe, it } from 'node:test'
 import { RDS } from '@aws-sdk/client-rds'
 import { createPool } from 'mysql2/promise'
 import type { RegionStatus } from '../../../src/region/status/region-status.ts'
 import { Ec2Client } from '../../support/api/ec2-client.ts'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
 import { pause, until } from '../../support/harness/waiting.ts'
-import { HostsRegion, isComplete, type RegionHost, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
-import { hostsProblem, writerOf } from '../../support/hosts/loaded-hosts.ts'
+import { isComplete, type RegionHost, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
+import { hostsProblem, suiteHosts, writerOf } from '../../support/hosts/loaded-hosts.ts'
 import {
   apiOf,
   askMysql,
@@ -36,9 +36,9 @@ const CLIENT_ADDRESS = {
   shop: "SELECT SUBSTRING_INDEX(USER(), '@', -1)",
 } as const
 
-describe('a machine outside of the region', { skip }, () => {
-  let region: HostsRegion
-  let [first, second, third, outside] = [] as unknown as readonly [RegionHost, RegionHost, RegionHost, RegionHost]
+describe('a machine outside of the region', { skip }, async () => {
+  const region = await suiteHosts(4)
+  const [first, second, third, outside] = [region.host(1), region.host(2), region.host(3), region.host(4)]
   let rds: RDS
   let endpoints: readonly Endpoint[] = []
   const logins = new Map<string, { readonly user: string; readonly password: string; readonly authority: string }>()
@@ -76,19 +76,11 @@ describe('a machine outside of the region', { skip }, () => {
     outside.machine.run(['dig', `@${server}`, name, ...options]).then((text) => text.trim())
 
   before(async () => {
-    region = await HostsRegion.create(4)
-    ;[first, second, third, outside] = [region.host(1), region.host(2), region.host(3), region.host(4)]
     first.home.environment.BOREALIS_EXTERNAL_RANGE = '10.66.1.0/24'
     third.home.environment.BOREALIS_EXTERNAL_RANGE = '10.66.3.0/27'
     await useDnsServers(outside, DNS_SERVERS)
   })
-  afterEach((t) => {
-    if (!t.passed) console.log(region.logs())
-  })
-  after(async () => {
-    rds?.destroy()
-    await region?.[Symbol.asyncDispose]()
-  })
+  after(() => rds?.destroy())
 
   it('gets no range that a machine uses', async () => {
     second.home.environment.BOREALIS_EXTERNAL_RANGE = '10.66.0.0/24'

@@ -2,19 +2,18 @@
 /** `host recover` with MySQL and DSQL, on a survivor that ran until the end and was stopped cleanly. */
 
 import assert from 'node:assert/strict'
-import { after, afterEach, before, describe, it } from 'node:test'
+import { before, describe, it } from 'node:test'
 import { sessionOf } from '../../robustness/ledger.ts'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
-import { pause } from '../../support/harness/waiting.ts'
-import { announcedMs, createLedger, type HostsLedger } from '../../support/hosts/hosts-ledger.ts'
-import { HostsRegion, type RegionHost } from '../../support/hosts/hosts-region.ts'
-import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
+import { announcedMs, commitAcrossSeconds, createLedger, type HostsLedger } from '../../support/hosts/hosts-ledger.ts'
+import type { RegionHost } from '../../support/hosts/hosts-region.ts'
+import { hostsProblem, suiteHosts } from '../../support/hosts/loaded-hosts.ts'
 import { WriterSessions } from '../../support/hosts/writer-sessions.ts'
 
 describe('the last host of three with MySQL and DSQL', {
   skip: (await hostsProblem()) || ((await mysqlProblem()) ?? false),
-}, () => {
-  let region: HostsRegion
+}, async () => {
+  const region = await suiteHosts(3)
   let sessions: WriterSessions
   const ledgers = new Map<string, HostsLedger>()
 
@@ -26,7 +25,6 @@ describe('the last host of three with MySQL and DSQL', {
   const eachLedger = (work: (ledger: HostsLedger) => unknown) => Promise.all([...ledgers.values()].map(work))
 
   before(async () => {
-    region = await HostsRegion.create(3)
     // The announced times are compared with the clock of this process.
     for (const { home } of region.hosts) Object.assign(home.environment, { NODE_OPTIONS: '' })
     const first = region.host(1)
@@ -40,23 +38,11 @@ describe('the last host of three with MySQL and DSQL', {
     ledgers.set('demo', await createLedger(sessions.connect, first))
     ledgers.set('shop', await createLedger(connectToDsql, first))
   })
-  afterEach((context) => {
-    if (!context.passed) console.log(region.logs())
-  })
-  after(async () => {
-    await eachLedger((ledger) => ledger.stop())
-    await region?.[Symbol.asyncDispose]()
-  })
 
   it('keeps all rows from before the announced times, and accepts new ones', async (test) => {
     const last = region.host(2)
     await eachLedger((ledger) => ledger.runOn(region.host(1)))
-    await eachLedger((ledger) =>
-      ledger
-        .commits(1)
-        .then(() => pause(2000))
-        .then(() => ledger.commits(1)),
-    )
+    await eachLedger(commitAcrossSeconds)
     const lostMs = Date.now()
     await Promise.all(region.others(last).map(({ machine }) => machine.powerOff()))
     await eachLedger((ledger) => ledger.stop())

@@ -6,8 +6,8 @@ import { existsSync, globSync, mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, afterEach, before, describe, it } from 'node:test'
 import { RDS } from '@aws-sdk/client-rds'
-import { pause, until } from '../../support/harness/waiting.ts'
-import { announcedMs, createLedger, type HostsLedger } from '../../support/hosts/hosts-ledger.ts'
+import { until } from '../../support/harness/waiting.ts'
+import { announcedMs, commitAcrossSeconds, createLedger, type HostsLedger } from '../../support/hosts/hosts-ledger.ts'
 import { HostsRegion, isComplete, type RegionHost, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
 import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
 import { apiOf } from '../../support/hosts/outside-machine.ts'
@@ -66,20 +66,10 @@ describe('the last host of three', { skip: await hostsProblem() }, () => {
     await assert.rejects(recover(...OFF), /this host is running/)
     const { storageNodes } = await last.statusWhen('the region is complete', isComplete)
     await eachLedger((ledger) => ledger.runOn(region.host(1)))
-    await eachLedger((ledger) =>
-      ledger
-        .commits(1)
-        .then(() => pause(2000))
-        .then(() => ledger.commits(1)),
-    )
+    await eachLedger(commitAcrossSeconds)
     behindSinceMs = Date.now()
     process.kill(storageNodes.find(({ machine }) => machine === 'host-3')!.pid!, 'SIGSTOP')
-    await eachLedger((ledger) =>
-      ledger
-        .commits(1)
-        .then(() => pause(2000))
-        .then(() => ledger.commits(1)),
-    )
+    await eachLedger(commitAcrossSeconds)
     await eachLedger((ledger) => ledger.stop())
     // The pin of this clone tells host-3, through etcd, that its copy of demo is behind.
     await region.host(1).borealis('cluster', 'branch', 'demo', 'late')

@@ -9,7 +9,8 @@ import type { RegionStatus } from '../../../src/region/status/region-status.ts'
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { until } from '../../support/harness/waiting.ts'
 import { type HostsLedger, startLedger } from '../../support/hosts/hosts-ledger.ts'
-import { HostsRegion, isComplete, type RegionHost, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
+import { isComplete, type RegionHost, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
+import { suiteHosts } from '../../support/hosts/loaded-hosts.ts'
 import { networkProblem } from '../../support/hosts/network.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
@@ -32,9 +33,9 @@ function createNextBuild(folder: string): void {
 
 const writerOf = ({ instances }: RegionStatus) => instances.find(({ role }) => role === 'writer')!
 
-describe('running three hosts', { skip: whyNoMount() ?? (await networkProblem()) }, () => {
+describe('running three hosts', { skip: whyNoMount() ?? (await networkProblem()) }, async () => {
   let folder: string
-  let region: HostsRegion
+  const region = await suiteHosts(3)
   let ledger: HostsLedger
   const file = (name: string) => join(folder, name)
   const runNext = ({ machine, home }: RegionHost, ...args: string[]) =>
@@ -54,10 +55,7 @@ describe('running three hosts', { skip: whyNoMount() ?? (await networkProblem())
     await ledger.check(region.host(2))
   }
 
-  async function metrics(): Promise<string> {
-    const port = await region.host(2).machine.forward('127.0.0.1', 8200)
-    return fetch(`http://127.0.0.1:${port}/metrics`).then((response) => response.text(), String)
-  }
+  const metrics = () => region.host(2).metrics().catch(String)
 
   function destroyMember({ home }: RegionHost): void {
     const members = home.processes('--initial-cluster-state')
@@ -70,7 +68,6 @@ describe('running three hosts', { skip: whyNoMount() ?? (await networkProblem())
     folder = mkdtempSync(join(tmpdir(), 'borealis-next-'))
     chmodSync(folder, 0o755)
     createNextBuild(folder)
-    region = await HostsRegion.create(3)
     const [first, second, third] = [region.host(1), region.host(2), region.host(3)]
     await first.up('--readers', '1')
     ledger = await startLedger(first)
@@ -89,13 +86,8 @@ describe('running three hosts', { skip: whyNoMount() ?? (await networkProblem())
   afterEach((t) => {
     t.diagnostic(`longest time without a commit: ${Math.round(ledger.longestGapMs)} ms`)
     ledger.longestGapMs = 0
-    if (!t.passed) console.log(region.logs())
   })
-  after(async () => {
-    await ledger?.stop()
-    await region?.[Symbol.asyncDispose]()
-    rmSync(folder, { recursive: true, force: true })
-  })
+  after(() => rmSync(folder, { recursive: true, force: true }))
 
   it('have gauges for alerts', async () => {
     const isSafe = async () => /^borealis_host_loss_stops_writes 0$/m.test(await metrics())

@@ -3,25 +3,22 @@
 import assert from 'node:assert/strict'
 import { existsSync, mkdirSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { after, afterEach, before, describe, it } from 'node:test'
+import { before, describe, it } from 'node:test'
 import { etcdArguments } from '../../../src/host/etcd/etcd-options.ts'
 import { ETCD_ENVIRONMENT } from '../../../src/host/etcd/etcd-program.ts'
 import { etcdClientUrl, etcdPeerUrl } from '../../../src/host/peers/machine.ts'
 import { peerFiles, writeCredentials } from '../../../src/host/peers/membership.ts'
 import { until } from '../../support/harness/waiting.ts'
 import { type HostsLedger, startLedger } from '../../support/hosts/hosts-ledger.ts'
-import { HostsRegion, isComplete, type RegionHost, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
-import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
+import { isComplete, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
+import { hostsProblem, suiteHosts } from '../../support/hosts/loaded-hosts.ts'
 import { credentialsOf, machineAt } from '../../support/hosts/machines.ts'
 import { testEtcdProgram } from '../../support/region/etcd-cluster.ts'
 
-describe("a region on the user's own etcd", { skip: await hostsProblem() }, () => {
-  let region: HostsRegion
+describe("a region on the user's own etcd", { skip: await hostsProblem() }, async () => {
+  const region = await suiteHosts(4)
+  const [first, second, third, server] = [region.host(1), region.host(2), region.host(3), region.host(4)]
   let ledger: HostsLedger
-  let first: RegionHost
-  let second: RegionHost
-  let third: RegionHost
-  let server: RegionHost
   const etcd = () => ({ peers: join(server.home.root, 'etcd'), machine: machineAt(4, server.machine.address, 2378) })
   const invite = () => first.borealis('host', 'invite', '--address', first.machine.address)
 
@@ -44,8 +41,6 @@ describe("a region on the user's own etcd", { skip: await hostsProblem() }, () =
   }
 
   before(async () => {
-    region = await HostsRegion.create(4)
-    ;[first, second, third, server] = [region.host(1), region.host(2), region.host(3), region.host(4)]
     mkdirSync(etcd().peers)
     writeCredentials(etcd(), credentialsOf(etcd().machine))
     const files = peerFiles(etcd())
@@ -59,13 +54,6 @@ describe("a region on the user's own etcd", { skip: await hostsProblem() }, () =
       })
     await first.up()
     ledger = await startLedger(first)
-  })
-  afterEach((context) => {
-    if (!context.passed) console.log(region.logs())
-  })
-  after(async () => {
-    await ledger?.stop()
-    await region?.[Symbol.asyncDispose]()
   })
 
   it('stays a single machine while that etcd is away, has keys or refuses large values', async () => {

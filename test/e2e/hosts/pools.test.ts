@@ -1,12 +1,12 @@
 // e2e: release, alone
 /** DB proxies and write forwarding on three hosts, for their own clients and for a machine outside of the region. */
 import assert from 'node:assert/strict'
-import { after, afterEach, before, describe, it } from 'node:test'
+import { before, describe, it } from 'node:test'
 import { Ec2Client } from '../../support/api/ec2-client.ts'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
 import { until } from '../../support/harness/waiting.ts'
-import { HostsRegion, type RegionHost, SETTLE_MS_MAX, THIS_CHECKOUT } from '../../support/hosts/hosts-region.ts'
-import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
+import { type RegionHost, SETTLE_MS_MAX, THIS_CHECKOUT } from '../../support/hosts/hosts-region.ts'
+import { hostsProblem, suiteHosts } from '../../support/hosts/loaded-hosts.ts'
 import { apiOf, eventually, resolveOn, useDnsServers } from '../../support/hosts/outside-machine.ts'
 import { type Destination, POOLED_ENGINES, PooledCluster } from '../../support/pool/pooled-cluster.ts'
 import { checkOut, historyProblem } from '../../support/released-homes/released-code.ts'
@@ -17,9 +17,9 @@ const CLIENT_ADDRESS = { postgres: 'SELECT host(inet_client_addr())', mysql: "SE
 const TABLE = ['CREATE SCHEMA IF NOT EXISTS app', 'CREATE TABLE IF NOT EXISTS app.entries (id int PRIMARY KEY)']
 const skip = historyProblem(RELEASE) || (await hostsProblem()) || (await mysqlProblem())
 
-describe('pools on three hosts', { skip }, () => {
-  let region: HostsRegion
-  let [first, second, third, outside] = [] as unknown as readonly [RegionHost, RegionHost, RegionHost, RegionHost]
+describe('pools on three hosts', { skip }, async () => {
+  const region = await suiteHosts(4)
+  const [first, second, third, outside] = [region.host(1), region.host(2), region.host(3), region.host(4)]
   const proxies = new Map<PooledCluster, Destination>()
   let lastId = 0
 
@@ -33,17 +33,11 @@ describe('pools on three hosts', { skip }, () => {
   const insert = (): string => `INSERT INTO app.entries VALUES (${++lastId})`
 
   before(async () => {
-    region = await HostsRegion.create(4)
-    ;[first, second, third, outside] = [region.host(1), region.host(2), region.host(3), region.host(4)]
     first.home.environment.BOREALIS_EXTERNAL_RANGE = '10.66.1.0/24'
     await useDnsServers(outside, ['10.66.1.1'])
     await first.up('--no-demo')
     await region.grow([second, third])
   })
-  afterEach((t) => {
-    if (!t.passed) console.log(region.logs())
-  })
-  after(() => region?.[Symbol.asyncDispose]())
 
   it('wait for a host with an earlier version, whose readers stay reachable', async () => {
     using released = checkOut(RELEASE)

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { after, afterEach, before, describe, it } from 'node:test'
+import { after, before, describe, it } from 'node:test'
 import { IAM } from '@aws-sdk/client-iam'
 import { KMS } from '@aws-sdk/client-kms'
 import { RDS } from '@aws-sdk/client-rds'
@@ -15,8 +15,8 @@ import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
 import { S3_CREDENTIALS, S3_REGION, S3Server } from '../../support/fakes/s3-server.ts'
 import { until } from '../../support/harness/waiting.ts'
 import { type BackedUpCluster, backedUpCluster } from '../../support/hosts/hosts-ledger.ts'
-import { HostsRegion, type RegionHost, SETTLE_MS_MAX, skewedClock } from '../../support/hosts/hosts-region.ts'
-import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
+import { SETTLE_MS_MAX, skewedClock } from '../../support/hosts/hosts-region.ts'
+import { hostsProblem, suiteHosts } from '../../support/hosts/loaded-hosts.ts'
 import { apiOf, authorityFile, eventually, offer } from '../../support/hosts/outside-machine.ts'
 
 /** By the new host's clock, even the heartbeat of the running region is old. */
@@ -37,11 +37,10 @@ const layoutOf = ({ instances, endpoints }: RegionStatus) => ({
 
 describe('a region of three hosts that is lost', {
   skip: (await hostsProblem()) || ((await mysqlProblem()) ?? false),
-}, () => {
+}, async () => {
   let s3: S3Server
-  let region: HostsRegion
-  let first: RegionHost
-  let fresh: RegionHost
+  const region = await suiteHosts(5)
+  const [first, fresh] = [region.host(1), region.host(4)]
   let store: string
   let restore: string[]
   let user: Signing['credentials']
@@ -75,8 +74,6 @@ describe('a region of three hosts that is lost', {
 
   before(async () => {
     s3 = await S3Server.start()
-    region = await HostsRegion.create(5)
-    ;[first, fresh] = [region.host(1), region.host(4)]
     store = `s3://backups/store?endpoint=${await offer(fresh.machine, s3.endpoint)}&region=${S3_REGION}`
     const { accessKeyId, secretAccessKey } = S3_CREDENTIALS
     for (const { home } of region.hosts)
@@ -94,14 +91,7 @@ describe('a region of three hosts that is lost', {
     copyFileSync(homeAt(first.home.root).rootKey, keyFile)
     restore = ['region', 'restore', '--from', store, '--memory-mib', '256', '--key-file', keyFile]
   })
-  afterEach((t) => {
-    if (!t.passed) console.log(region.logs())
-  })
-  after(async () => {
-    await Promise.all(ledgers.map((each) => each.ledger.stop()))
-    await region?.[Symbol.asyncDispose]()
-    await s3?.[Symbol.asyncDispose]()
-  })
+  after(() => s3?.[Symbol.asyncDispose]())
 
   it('is not restored while it runs, nor with its recovery key', async () => {
     const recoveryKey = join(fresh.home.root, 'recovery.key')

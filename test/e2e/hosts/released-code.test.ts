@@ -6,9 +6,9 @@ import { join } from 'node:path'
 import { it } from 'node:test'
 import type { RegionStatus } from '../../../src/region/status/region-status.ts'
 import { until } from '../../support/harness/waiting.ts'
-import { type HostsLedger, startLedger } from '../../support/hosts/hosts-ledger.ts'
+import { startLedger } from '../../support/hosts/hosts-ledger.ts'
 import { isComplete, type RegionHost, SETTLE_MS_MAX, THIS_CHECKOUT } from '../../support/hosts/hosts-region.ts'
-import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
+import { hostsProblem, logOnFailure } from '../../support/hosts/loaded-hosts.ts'
 import { unpack } from '../../support/released-homes/archive.ts'
 import { checkOut, historyProblem } from '../../support/released-homes/released-code.ts'
 import { createThreeHosts, homesOf, start } from '../../support/released-homes/three-hosts.ts'
@@ -48,13 +48,12 @@ async function dsql(host: RegionHost, processor: string, statement: string): Pro
   })
 }
 
-it(`a rolling upgrade from ${RELEASE} loses no row of PostgreSQL or DSQL`, { skip }, async () => {
+it(`a rolling upgrade from ${RELEASE} loses no row of PostgreSQL or DSQL`, { skip }, async (t) => {
   using released = checkOut(RELEASE)
   await using region = await createThreeHosts()
   unpack('three-hosts', RELEASE, homesOf(region))
   const first = region.host(1)
   for (const host of region.hosts) host.checkout = released.path
-  let ledger: HostsLedger | undefined
   let dsqlRows = 0
 
   /** Commits on each DSQL processor, and reads on each, whichever versions they and the base run. */
@@ -65,43 +64,37 @@ it(`a rolling upgrade from ${RELEASE} loses no row of PostgreSQL or DSQL`, { ski
       assert.equal(rows, `${dsqlRows}|1.50|é`)
   }
 
-  try {
-    await Promise.all(region.hosts.map(start))
-    await first.statusWhen('the region is complete', isReady)
-    await first.borealis('dsql', 'create', 'orders')
-    await dsql(first, '1', 'CREATE TABLE IF NOT EXISTS entries (id int PRIMARY KEY, amount numeric, note text)')
-    await checkDsql(first)
-    ledger = await startLedger(first, 'shop')
-    ledger.runOn(...region.others(first))
-    await first.borealis('host', 'backup', join(first.home.root, 'etcd.gz'))
+  logOnFailure(t, region)
+  await Promise.all(region.hosts.map(start))
+  await first.statusWhen('the region is complete', isReady)
+  await first.borealis('dsql', 'create', 'orders')
+  await dsql(first, '1', 'CREATE TABLE IF NOT EXISTS entries (id int PRIMARY KEY, amount numeric, note text)')
+  await checkDsql(first)
+  const ledger = await startLedger(first, 'shop')
+  ledger.runOn(...region.others(first))
+  await first.borealis('host', 'backup', join(first.home.root, 'etcd.gz'))
 
-    for (const waiting = new Set(region.hosts); waiting.size > 0; ) {
-      const { machines } = await first.statusWhen('all hosts are active, without a warning', isReady)
-      const manager = region.host(machines.find((each) => each.manager === 'active')?.name)
-      const host = [...waiting].find((each) => each !== manager) ?? manager
-      waiting.delete(host)
-      assert.deepEqual(runningCheckouts(host), new Set([released.path]))
-      await host.borealis('down')
-      await ledger.progress(...region.others(host))
-      host.checkout = THIS_CHECKOUT
-      await start(host)
-      await host.statusWhen(`${host.machine.name} is back`, isReady)
-      assert.deepEqual(runningCheckouts(host), new Set([THIS_CHECKOUT]))
-      assert.equal((await host.borealis('host', 'list')).match(/^host-\d +[abc] +\S+ +active/gm)?.length, 3)
-      // An older manager has no stable addresses.
-      const { hostname } = new URL(await host.borealis('cluster', 'url', 'shop'))
-      assert.match(hostname, waiting.size > 0 ? /^shop\.cluster-|^127\./ : /^127\./)
-      await ledger.progress(...region.hosts)
-      await ledger.check(host)
-      await checkDsql(host)
-      console.log(`${host.machine.name} is upgraded: at most ${Math.round(ledger.longestGapMs)} ms without a commit`)
-      ledger.longestGapMs = 0
-    }
-    await first.borealis('volume', 'check', 'shop')
-  } catch (error) {
-    console.log(region.logs())
-    throw error
-  } finally {
-    await ledger?.stop()
+  for (const waiting = new Set(region.hosts); waiting.size > 0; ) {
+    const { machines } = await first.statusWhen('all hosts are active, without a warning', isReady)
+    const manager = region.host(machines.find((each) => each.manager === 'active')?.name)
+    const host = [...waiting].find((each) => each !== manager) ?? manager
+    waiting.delete(host)
+    assert.deepEqual(runningCheckouts(host), new Set([released.path]))
+    await host.borealis('down')
+    await ledger.progress(...region.others(host))
+    host.checkout = THIS_CHECKOUT
+    await start(host)
+    await host.statusWhen(`${host.machine.name} is back`, isReady)
+    assert.deepEqual(runningCheckouts(host), new Set([THIS_CHECKOUT]))
+    assert.equal((await host.borealis('host', 'list')).match(/^host-\d +[abc] +\S+ +active/gm)?.length, 3)
+    // An older manager has no stable addresses.
+    const { hostname } = new URL(await host.borealis('cluster', 'url', 'shop'))
+    assert.match(hostname, waiting.size > 0 ? /^shop\.cluster-|^127\./ : /^127\./)
+    await ledger.progress(...region.hosts)
+    await ledger.check(host)
+    await checkDsql(host)
+    console.log(`${host.machine.name} is upgraded: at most ${Math.round(ledger.longestGapMs)} ms without a commit`)
+    ledger.longestGapMs = 0
   }
+  await first.borealis('volume', 'check', 'shop')
 })

@@ -8,12 +8,12 @@ import { it } from 'node:test'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
 import { startLedger } from '../../support/hosts/hosts-ledger.ts'
 import { HostsRegion, isComplete } from '../../support/hosts/hosts-region.ts'
-import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
+import { hostsProblem, logOnFailure } from '../../support/hosts/loaded-hosts.ts'
 import { SMALL_LOG, unpack } from '../../support/released-homes/archive.ts'
 
 const skip = (await hostsProblem()) || ((await mysqlProblem()) ?? false)
 
-it('a released home with one copy, both engines and no readers grows to three hosts', { skip }, async () => {
+it('a released home with one copy, both engines and no readers grows to three hosts', { skip }, async (t) => {
   using store = mkdtempDisposableSync(join(tmpdir(), 'borealis-released-'))
   await using region = await HostsRegion.create(3)
   const [first, second, third] = [region.host(1), region.host(2), region.host(3)]
@@ -21,26 +21,20 @@ it('a released home with one copy, both engines and no readers grows to three ho
   for (const { home } of region.hosts) home.environment.BOREALIS_BACKUP_STORE = store.path
   await first.up('--no-demo', ...SMALL_LOG)
   const ledgers = [await startLedger(first, 'shop'), await startLedger(first, 'my')]
-  try {
-    const token = await first.borealis('host', 'invite', '--address', first.machine.address)
-    assert.match(await second.join(token), /keeps one copy/)
-    await third.join(token)
-    await third.up('--copies', '6')
-    await first.statusWhen('the region is complete', isComplete)
-    for (const ledger of ledgers) ledger.runOn(third)
+  logOnFailure(t, region)
+  const token = await first.borealis('host', 'invite', '--address', first.machine.address)
+  assert.match(await second.join(token), /keeps one copy/)
+  await third.join(token)
+  await third.up('--copies', '6')
+  await first.statusWhen('the region is complete', isComplete)
+  for (const ledger of ledgers) ledger.runOn(third)
 
-    await first.machine.powerOff()
-    await third.statusWhen('the writers are elsewhere', ({ instances }) =>
-      instances.every(({ machine, state }) => machine !== 'host-1' && state === 'available'),
-    )
-    for (const ledger of ledgers) await ledger.progress(third).then(() => ledger.check(second))
-    assert.equal(await second.borealis('psql', 'shop', '-Atc', 'SELECT count(*) FROM ledger'), '1001')
-    assert.equal(await second.borealis('mysql', 'my', '-Ne', 'CALL d.total()'), '6')
-    await second.borealis('snapshot', 'check', 'shop-1st')
-  } catch (error) {
-    console.log(region.logs())
-    throw error
-  } finally {
-    await Promise.all(ledgers.map((ledger) => ledger.stop()))
-  }
+  await first.machine.powerOff()
+  await third.statusWhen('the writers are elsewhere', ({ instances }) =>
+    instances.every(({ machine, state }) => machine !== 'host-1' && state === 'available'),
+  )
+  for (const ledger of ledgers) await ledger.progress(third).then(() => ledger.check(second))
+  assert.equal(await second.borealis('psql', 'shop', '-Atc', 'SELECT count(*) FROM ledger'), '1001')
+  assert.equal(await second.borealis('mysql', 'my', '-Ne', 'CALL d.total()'), '6')
+  await second.borealis('snapshot', 'check', 'shop-1st')
 })

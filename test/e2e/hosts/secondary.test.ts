@@ -1,18 +1,17 @@
 // e2e: if-time, alone
 /** A secondary cluster in a region of three hosts, whose primary is on a fourth machine. */
 import assert from 'node:assert/strict'
-import { after, afterEach, before, describe, it, type TestContext } from 'node:test'
+import { before, describe, it } from 'node:test'
 import { until } from '../../support/harness/waiting.ts'
-import { HostsRegion, isComplete, type RegionHost, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
-import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
+import { isComplete, type RegionHost, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
+import { hostsProblem, suiteHosts } from '../../support/hosts/loaded-hosts.ts'
 
-describe('a secondary in a region of several hosts', { skip: await hostsProblem() }, () => {
-  let region: HostsRegion
+describe('a secondary in a region of several hosts', { skip: await hostsProblem() }, async () => {
+  const region = await suiteHosts(4)
   /** A host of the secondary's region that runs. */
   let member: RegionHost
   const other = () => region.host(4)
   before(async () => {
-    region = await HostsRegion.create(4)
     member = region.host(1)
     other().home.environment.BOREALIS_REGION = 'local-2'
     await Promise.all([member.up('--no-demo'), other().up('--readers', '0', '--copies', '1')])
@@ -22,10 +21,6 @@ describe('a secondary in a region of several hosts', { skip: await hostsProblem(
     await other().borealis('global', 'create', 'world', 'demo')
     await member.borealis('global', 'add', 'world', 'standby')
   })
-  afterEach((context) => {
-    if (!(context as TestContext).passed) console.log(region.logs())
-  })
-  after(() => region?.[Symbol.asyncDispose]())
 
   const ask = (host: RegionHost, cluster: string, sql: string, expected: RegExp) =>
     until(

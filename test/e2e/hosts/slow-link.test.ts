@@ -1,34 +1,28 @@
 // e2e: release, alone
 /** A host that returns behind a slow link catches up, and counts for the loss of another host only then. */
 import assert from 'node:assert/strict'
-import { after, afterEach, before, describe, it, type TestContext } from 'node:test'
+import { before, describe, it, type TestContext } from 'node:test'
 import type { RegionStatus } from '../../../src/region/status/region-status.ts'
-import { HostsRegion, isComplete } from '../../support/hosts/hosts-region.ts'
-import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
+import { isComplete } from '../../support/hosts/hosts-region.ts'
+import { hostsProblem, suiteHosts } from '../../support/hosts/loaded-hosts.ts'
 
 const ofThirdHost = ({ storageNodes }: RegionStatus) => storageNodes.filter(({ machine }) => machine === 'host-3')
 const hasCaughtUp = (status: RegionStatus): boolean =>
   ofThirdHost(status).every(({ lagBytes, unreadyCopies }) => lagBytes === 0 && unreadyCopies?.length === 0)
 
-describe('a host behind a slow link', { skip: await hostsProblem() }, () => {
-  let region: HostsRegion
+describe('a host behind a slow link', { skip: await hostsProblem() }, async () => {
+  const region = await suiteHosts(3)
   const first = () => region.host(1)
   const sql = (statement: string) => first().borealis('psql', 'demo', '-Atc', statement)
   const vdl = async (): Promise<number> => (await first().home.status()).clusters[0]!.volume.vdl!
 
-  async function metrics(): Promise<string> {
-    const port = await first().machine.forward('127.0.0.1', 8200)
-    return (await fetch(`http://127.0.0.1:${port}/metrics`)).text()
-  }
+  const metrics = () => first().metrics()
 
   before(async () => {
-    region = await HostsRegion.create(3)
     await first().up()
     await region.grow()
     await sql('CREATE TABLE noise (bytes bytea)')
   })
-  afterEach((context) => (context as TestContext).passed || console.log(region.logs()))
-  after(() => region?.[Symbol.asyncDispose]())
 
   /** Writes rows of 1 KB while host 3 is off, and starts its machine behind a slow link. @returns the log that it has missed */
   async function fallBehind(rows: number, megabits: number): Promise<number> {

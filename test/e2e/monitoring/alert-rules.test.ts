@@ -1,5 +1,5 @@
 // e2e: if-time
-/** The real `promtool` checks the files of `deploy/`. `test/e2e/hosts/monitoring.test.ts` uses them with a running region. */
+/** The real `promtool` checks the files of `deploy/`. `test/robustness/workloads/prometheus.ts` uses them with a running region. */
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'

@@ -1,6 +1,7 @@
 /** The ledger with clients on the hosts of a region, which use the writer endpoint. */
 import assert from 'node:assert/strict'
 import { Ledger, type LedgerOptions, type Session } from '../../robustness/ledger.ts'
+import { pause } from '../harness/waiting.ts'
 import type { RegionHost } from './hosts-region.ts'
 import { WriterSessions } from './writer-sessions.ts'
 
@@ -19,7 +20,7 @@ export async function createLedger(
   first: RegionHost,
   options: LedgerOptions<RegionHost> = { pauseMs: 100 },
 ): Promise<HostsLedger> {
-  const ledger = new Ledger(connect, { table: 'hosts.ledger', ...options })
+  const ledger = first.clients.use(new Ledger(connect, { table: 'hosts.ledger', ...options }))
   await ledger.query(first, 'CREATE SCHEMA IF NOT EXISTS hosts')
   await ledger.query(first, 'CREATE TABLE IF NOT EXISTS hosts.ledger (id int PRIMARY KEY)')
   return ledger
@@ -32,6 +33,13 @@ export async function startLedger(first: RegionHost, cluster: string | WriterSes
   await ledger.runOn(first).progress(first)
   ledger.longestGapMs = 0
   return ledger
+}
+
+/** Waits for commits on both sides of a time mark, which the log gets once a second. */
+export async function commitAcrossSeconds(ledger: HostsLedger): Promise<void> {
+  await ledger.commits(1)
+  await pause(2000)
+  await ledger.commits(1)
 }
 
 /** Returns the time that `host recover` has printed for a cluster. */

@@ -21,6 +21,8 @@ export class RegionHost {
   readonly home: RegionHome
   /** The directory with the code that its commands run. */
   checkout = THIS_CHECKOUT
+  /** The test's clients, which stop before the region does. */
+  readonly clients = new AsyncDisposableStack()
   readonly #upArguments: readonly string[]
 
   constructor(machine: NetworkHost, home: RegionHome, upArguments: readonly string[]) {
@@ -47,6 +49,10 @@ export class RegionHost {
     return this.borealis('host', 'join', token, '--address', this.machine.address, ...this.#upArguments)
   }
 
+  async metrics(query = ''): Promise<string> {
+    return (await fetch(`http://127.0.0.1:${await this.machine.forward('127.0.0.1', 8200)}/metrics${query}`)).text()
+  }
+
   /** Waits until the region, as this host reaches it, meets a condition. */
   statusWhen(what: string, isMet: (status: RegionStatus) => boolean): Promise<RegionStatus> {
     let last = ''
@@ -59,12 +65,12 @@ export class RegionHost {
   }
 }
 
-/** Whether all hosts answer, all instances are available, and each host has only the storage nodes of its own zone. */
+/** Whether all hosts answer, all instances are available or paused, and each host has only the storage nodes of its own zone. */
 export function isComplete({ machines, instances, storageNodes, hostLossWarning }: RegionStatus): boolean {
   const zoneOf = (name: string) => machines.find((each) => each.name === name)?.zone
   return (
     machines.every(({ state, problems }) => state === 'active' && problems.length === 0) &&
-    instances.every(({ state }) => state === 'available') &&
+    instances.every(({ state }) => state === 'available' || state === 'paused') &&
     storageNodes.every(({ state, zone, machine }) => state === 'running' && zone === zoneOf(machine)) &&
     hostLossWarning === null
   )
@@ -73,6 +79,7 @@ export function isComplete({ machines, instances, storageNodes, hostLossWarning 
 export class HostsRegion implements AsyncDisposable {
   readonly network: Network
   readonly hosts: readonly RegionHost[]
+  #lastLogs: string | undefined
 
   private constructor(network: Network, hosts: readonly RegionHost[]) {
     this.network = network
@@ -125,10 +132,12 @@ export class HostsRegion implements AsyncDisposable {
     const logsOf = ({ home }: RegionHost) => home.logs().split(/^(?=[\w.-]+\.log:$)/m)
     const named = (host: RegionHost) =>
       logsOf(host).map((log) => `${host.machine.name} ${log.split('\n', 1)}\n${tail(log)}`)
-    return this.hosts.flatMap(named).join('\n')
+    return this.#lastLogs ?? this.hosts.flatMap(named).join('\n')
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all(this.hosts.map(({ clients }) => clients.disposeAsync()))
+    this.#lastLogs = this.logs()
     await this.network.close()
     await Promise.all(this.hosts.map(({ home }) => home[Symbol.asyncDispose]()))
   }

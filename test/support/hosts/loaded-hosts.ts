@@ -12,6 +12,18 @@ export const hostsProblem = async (): Promise<string | false> => whyNoMount() ??
 export const writerOf = ({ instances }: RegionStatus, cluster = 'demo') =>
   instances.find((each) => each.cluster === cluster && each.role === 'writer')!
 
+/** Prints the region's logs if the test fails, also after the region was disposed. */
+export const logOnFailure = (test: TestContext, region: HostsRegion): void =>
+  test.after(() => test.passed || console.log(region.logs()))
+
+/** Creates machines that last until the calling suite ends, and whose logs are printed after each failed test. */
+export async function suiteHosts(...options: Parameters<typeof HostsRegion.create>): Promise<HostsRegion> {
+  const region = await HostsRegion.create(...options)
+  afterEach((test) => test.passed || console.log(region.logs()))
+  after(() => region[Symbol.asyncDispose]())
+  return region
+}
+
 export class LoadedHosts {
   region!: HostsRegion
   ledger!: HostsLedger
@@ -35,10 +47,7 @@ export class LoadedHosts {
       this.ledger.longestGapMs = 0
       if (!test.passed) console.log(this.region.logs())
     })
-    after(async () => {
-      await this.ledger?.stop()
-      await this.region?.[Symbol.asyncDispose]()
-    })
+    after(() => this.region?.[Symbol.asyncDispose]())
   }
 
   async grow(count: number): Promise<RegionStatus> {
