@@ -55,6 +55,13 @@ describe('the rules for statements', () => {
       assert.deepEqual(outline(sql), [], sql)
   })
 
+  it("drop a column's internal version, and keep its other options", () => {
+    const set = (options: string) => `ALTER TABLE ONLY s.t ALTER COLUMN "pg_attver=1" SET (${options})`
+    assert.deepEqual(outline(set('pg_attver=22557600')), [])
+    for (const options of ['pg_attver=7, n_distinct=-0.5', 'n_distinct=-0.5, pg_attver=7'])
+      assert.deepEqual(outline(set(options)), [set('n_distinct=-0.5')])
+  })
+
   it('create no subscription and no tablespace', () => {
     assert.deepEqual(outline("CREATE SUBSCRIPTION s CONNECTION '' PUBLICATION p"), ['note'])
     assert.deepEqual(outline("CREATE TABLESPACE fast LOCATION '/fast'"), ['note'])

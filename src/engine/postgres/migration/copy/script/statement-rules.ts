@@ -67,6 +67,12 @@ function createExtension(statement: Statement): readonly Action[] {
   ]
 }
 
+/** Servers such as 17.12 keep a version in each column's options. A `pg_dump` that predates it prints it, and `ALTER TABLE` refuses it. */
+function omitColumnVersion({ sql }: Statement): readonly Action[] {
+  const rest = sql.replace(/(?:, pg_attver=\d+|pg_attver=\d+(?:, )?)(?=[^()]*\)$)/, '')
+  return rest.endsWith('()') ? [] : [{ is: 'run', sql: rest }]
+}
+
 const ADD_CONSTRAINT = String.raw`^alter table only \S+ (?:\. \S+ )?add constraint \S+`
 
 /** The first rule that matches applies. */
@@ -85,6 +91,7 @@ const OBJECT_RULES: readonly Rule[] = [
   [/^\w+ (?:or replace )?(?:extension|procedural language) (?:if exists )?plpgsql\b|^comment on extension /, nothing],
   [/^create schema public$/, () => [{ is: 'run', sql: 'CREATE SCHEMA IF NOT EXISTS public' }]],
   [/^create extension /, createExtension],
+  [/^alter [^,]* alter column \S+ set \( [^()]*\bpg_attver = /, omitColumnVersion],
   [/^alter (?!.* rename (?:column )?owner to )(?:[^,]*|(?!table ).*) owner to \S+$/, setOwner],
   // The statements of --clean.
   [
