@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { parseSource } from '../../test/rules/source-file.ts'
-import { findDependents, findUses } from './dependents.ts'
+import { allUsedBy, findUses } from './dependents.ts'
 
 const FILES = {
   'src/cli/main.ts': "await import('./up.ts')",
@@ -15,8 +15,9 @@ const FILES = {
   'test/e2e/region.test.ts': "run(join(root, 'bin', 'borealis'))",
 }
 const sources = Object.entries(FILES).map(([path, text]) => parseSource(path, text))
+const uses = findUses(sources, Object.keys(FILES))
 const testsOf = (changed: string): string[] =>
-  [...findDependents(findUses(sources, Object.keys(FILES)), [changed])].filter((path) => path.endsWith('.test.ts'))
+  Object.keys(FILES).filter((path) => path.endsWith('.test.ts') && allUsedBy(uses, [path]).has(changed))
 
 describe('a file depends on', () => {
   it('what it imports or starts, and the SQL files that those modules read', () => {

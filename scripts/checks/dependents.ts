@@ -1,4 +1,4 @@
-/** Finds the files that a change can affect: by imports, and by names of programs and data files in the code. */
+/** Finds the files that a program depends on: by imports, and by names of programs and data files in the code. */
 import { basename, dirname, join } from 'node:path'
 import type { SourceFile } from '../../test/rules/source-file.ts'
 
@@ -27,14 +27,10 @@ export function findUses(sources: readonly SourceFile[], paths: readonly string[
   return new Map(sources.map((source) => [source.path, new Set(usedBy(source))]))
 }
 
-/** @returns the changed files and all that use them */
-export function findDependents(uses: Uses, changed: readonly string[]): Set<string> {
-  const users = Map.groupBy(
-    [...uses].flatMap(([user, used]) => [...used].map((path) => ({ user, path }))),
-    ({ path }) => path,
-  )
-  const found = new Set(changed)
+/** @returns the programs, and all that they use directly or indirectly */
+export function allUsedBy(uses: Uses, programs: readonly string[]): Set<string> {
+  const used = new Set(programs)
   // A set also iterates over entries that are added meanwhile.
-  for (const path of found) for (const { user } of users.get(path) ?? []) found.add(user)
-  return found
+  for (const path of used) for (const each of uses.get(path) ?? []) used.add(each)
+  return used
 }

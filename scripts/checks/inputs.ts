@@ -5,7 +5,7 @@ import { readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { isTest, parseSource, type SourceFile } from '../../test/rules/source-file.ts'
 import { DECLARATION } from './declaration.ts'
-import { findUses, type Uses } from './dependents.ts'
+import { allUsedBy, findUses, type Uses } from './dependents.ts'
 import { RESULTS_FILE } from './results.ts'
 import type { Tally } from './tally.ts'
 
@@ -60,9 +60,7 @@ export class Inputs {
 
   /** Returns the files that these programs can depend on. */
   filesOf(programs: readonly string[]): string[] {
-    const used = new Set(programs)
-    // A set also iterates over entries that are added meanwhile.
-    for (const path of used) for (const each of this.#uses.get(path) ?? []) used.add(each)
+    const used = allUsedBy(this.#uses, programs)
     return this.#paths.filter((path) => used.has(path) || !countsOnlyIfUsed(path))
   }
 

@@ -1,9 +1,9 @@
 import { globSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
-import { sourceFiles } from '../../test/rules/source-file.ts'
+import { dirname } from 'node:path'
+import { MUTANTS as CATALOGUE } from '../../sim/mutants/catalogue.ts'
 import type { Changes } from './changes.ts'
 import { E2E_FILES, type E2eFile, readE2eFiles, TIERS } from './declaration.ts'
-import { findDependents, findUses } from './dependents.ts'
 import { matchingFiles, planE2e } from './e2e-plan.ts'
 import { checkWithTally, checkWithTool } from './program.ts'
 import type { Progress } from './progress.ts'
@@ -24,8 +24,12 @@ const DEADLINE_MINUTES = 57
 const AT_ONCE = availableParallelism() + 1
 
 const MUTANTS = 'sim/mutants.test.ts'
-/** The program loads its scenario by a computed name. */
-const SIMULATOR = ['sim/main.ts', 'sim/simulation.ts']
+/** The code that the seeds exercise. Its imports reach most of `src`, which the sample covers. */
+const SIMULATED = ['sim/', 'src/protocol/', 'src/storage/', 'src/volume/', 'src/backup/', 'src/jobs/archives/']
+const MUTATED = CATALOGUE.flatMap(({ file, runner }) => [
+  `${dirname(file)}/`,
+  runner.kind === 'test' ? runner.file : 'sim/',
+])
 
 export interface Run extends Selection {
   readonly e2eFiles: readonly E2eFile[]
@@ -70,14 +74,11 @@ const optionsOf = ({ isRelease, staleMinutes, passed }: Run): Omit<RunOptions, '
 const matching = (paths: readonly string[], { parts }: Run): string[] =>
   paths.filter((path) => parts.length === 0 || parts.some((part) => path.includes(part)))
 
-/** Whether all seeds or mutants run. A sample is enough if nothing that these programs use has changed. */
-function runsInFull(programs: readonly string[], { tests, isRelease, changes }: Run): boolean {
+/** Whether all seeds or mutants run. A sample is enough if nothing below these paths has changed. */
+function runsInFull(sources: readonly string[], { tests, isRelease, changes }: Run): boolean {
   if (tests !== 'all') return false
-  if (isRelease || changes.paths === undefined) return true
-  const sources = sourceFiles('{sim,src,test}/**/*.ts')
-  const uses = findUses(sources, [...sources.map(({ path }) => path), ...changes.paths])
-  const affected = findDependents(uses, changes.paths)
-  if (programs.some((path) => affected.has(path))) return true
+  const counts = (path: string) => !path.endsWith('.md') && sources.some((source) => path.startsWith(source))
+  if (isRelease || changes.paths === undefined || changes.paths.some(counts)) return true
   console.log('only a sample, as none of their sources has changed')
   return false
 }
@@ -120,7 +121,7 @@ const simulation = program(
   async (run) =>
     joinOutcomes([
       // Enough to test every kind of fault many times.
-      await simulate('--seeds', runsInFull(SIMULATOR, run) ? '2000' : '200', '--from', 'new'),
+      await simulate('--seeds', runsInFull(SIMULATED, run) ? '2000' : '200', '--from', 'new'),
       // Fixed seeds, as a few others exceed the limit of bytes (sim/README.md#slow-links).
       await simulate('slow-links', '--seeds', run.tests === 'all' ? '48' : '12', '--from', '1'),
       await simulate('dsql', '--seeds', '100', '--from', 'new'),
@@ -134,7 +135,7 @@ const mutants: Stage = {
   run: async (run) => {
     const jobs = matching([MUTANTS], run).map((path) => ({ paths: [path], isAlone: true, isRequired: true }))
     const { BOREALIS_TEST_ALL = '' } = process.env
-    process.env.BOREALIS_TEST_ALL = runsInFull([MUTANTS, ...globSync('sim/**/simulation.ts')], run) ? '1' : ''
+    process.env.BOREALIS_TEST_ALL = runsInFull([...SIMULATED, ...MUTATED], run) ? '1' : ''
     try {
       const limitsOf = () => ({ testMs: 10 * MINUTE_MS, processMs: 45 * MINUTE_MS })
       return await runJobs(jobs, { ...optionsOf(run), limitsOf })
