@@ -55,11 +55,6 @@ it(`a cluster is backed up to ${SERVICE} and restored from it`, async () => {
     AWS_ACCESS_KEY_ID: 'S3RVER',
     AWS_SECRET_ACCESS_KEY: 'S3RVER',
   })
-  const run = async (...args: readonly string[]): Promise<string> => {
-    const { status, output } = await home.borealis(...args)
-    assert.equal(status, 0, `borealis ${args.join(' ')}: ${output}`)
-    return output
-  }
   const count = async (cluster: string): Promise<number> => {
     const client = await home.connect(cluster)
     try {
@@ -73,8 +68,8 @@ it(`a cluster is backed up to ${SERVICE} and restored from it`, async () => {
     await home.up()
     const client = await home.connect()
     await client.query("CREATE TABLE kept AS SELECT i, repeat('x', 500) FROM generate_series(1, 50000) i")
-    await run('snapshot', 'create', 'demo', 'one')
-    console.log((await run('snapshot', 'check', 'one')).trim())
+    await home.succeeds('snapshot', 'create', 'demo', 'one')
+    console.log((await home.succeeds('snapshot', 'check', 'one')).trim())
     await client.query('INSERT INTO kept VALUES (0)')
     const writtenMs = Date.now()
     await client.query('CREATE TABLE other (i int)')
@@ -82,10 +77,10 @@ it(`a cluster is backed up to ${SERVICE} and restored from it`, async () => {
     const latest = async (): Promise<number> => Date.parse((await home.status()).clusters[0]?.backup?.latest ?? '')
     await until('the last change is stored', async () => (await latest()) > writtenMs, 120_000)
     const { BOREALIS_BACKUP_STORE: store = '' } = home.environment
-    await run('restore', 'demo', 'newest', '--from', store)
-    await run('restore', 'demo', 'older', '--from', store, '--snapshot', 'one')
+    await home.succeeds('restore', 'demo', 'newest', '--from', store)
+    await home.succeeds('restore', 'demo', 'older', '--from', store, '--snapshot', 'one')
     assert.deepEqual([await count('newest'), await count('older')], [50_001, 50_000])
-    await run('snapshot', 'delete', 'one')
+    await home.succeeds('snapshot', 'delete', 'one')
   } finally {
     await home[Symbol.asyncDispose]()
     service.kill()

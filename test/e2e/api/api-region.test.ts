@@ -364,8 +364,7 @@ describe('a cluster that is managed through the API', () => {
     await waitUntilDBInstanceAvailable(wait(), { DBInstanceIdentifier: 'past-1' })
     assert.equal(await ask('SELECT count(*)::int FROM moments', '', 'past'), 2)
     for (const name of ['past', 'clone']) {
-      const { status, output } = await home.borealis('cluster', 'delete', name)
-      assert.equal(status, 0, output)
+      await home.succeeds('cluster', 'delete', name)
     }
   })
 
@@ -433,27 +432,28 @@ describe('a cluster that is managed through the API', () => {
   })
 
   it('can be created, modified and deleted with the command line, which prints the progress', async () => {
-    const run = async (...args: readonly string[]): Promise<string> => {
-      const { status, output } = await home.borealis(...args)
-      assert.equal(status, 0, output)
-      return output
-    }
-    assert.equal(await run('cluster', 'create', 'small', '--no-wait'), 'cluster small is being created\n')
-    const isThere = async () => JSON.parse(await run('cluster', 'describe', 'small')).Status === 'available'
+    assert.equal(await home.succeeds('cluster', 'create', 'small', '--no-wait'), 'cluster small is being created\n')
+    const isThere = async () => JSON.parse(await home.succeeds('cluster', 'describe', 'small')).Status === 'available'
     await until('the cluster is available', isThere)
-    const changed = await run('cluster', 'modify', 'small', '--deletion-protection')
+    const changed = await home.succeeds('cluster', 'modify', 'small', '--deletion-protection')
     assert.match(changed, /^ +\d+\.\d s {2}instance small-1: available\ncluster small is changed\n$/m)
     const refused = await home.borealis('cluster', 'delete', 'small')
     assert.equal(refused.status, 1)
     assert.match(refused.output, /^borealis: InvalidParameterCombination: Cannot delete protected Cluster, [^\n]*\n$/)
     assert.equal((await home.writer('small')).state, 'available')
-    const renamed = await run('instance', 'modify', 'small-1', '--rename', 'only')
+    const renamed = await home.succeeds('instance', 'modify', 'small-1', '--rename', 'only')
     assert.match(renamed, /instance small-1: renaming\n.*instance only: available\ninstance only is changed\n$/s)
-    await run('cluster', 'modify', 'small', '--no-deletion-protection')
-    assert.match(await run('cluster', 'stop', 'small'), /cluster small: stopped\ncluster small is stopped\n$/)
-    assert.match(await run('cluster', 'start', 'small'), /instance only: available\ncluster small is available\n$/)
-    assert.match(await run('cluster', 'delete', 'small'), /instance only: deleting\n.*cluster small is deleted\n$/s)
-    assert.doesNotMatch(await run('cluster', 'list'), /small/)
+    await home.succeeds('cluster', 'modify', 'small', '--no-deletion-protection')
+    assert.match(await home.succeeds('cluster', 'stop', 'small'), /cluster small: stopped\ncluster small is stopped\n$/)
+    assert.match(
+      await home.succeeds('cluster', 'start', 'small'),
+      /instance only: available\ncluster small is available\n$/,
+    )
+    assert.match(
+      await home.succeeds('cluster', 'delete', 'small'),
+      /instance only: deleting\n.*cluster small is deleted\n$/s,
+    )
+    assert.doesNotMatch(await home.succeeds('cluster', 'list'), /small/)
   })
 
   it('has events for all of this', async () => {

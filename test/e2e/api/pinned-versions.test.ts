@@ -14,11 +14,7 @@ describe('a pinned version', { skip: whyNoMount() ?? false }, () => {
     home = shared
   })
 
-  async function run(...args: readonly string[]): Promise<string> {
-    const { status, output } = await home.borealis(...args)
-    assert.equal(status, 0, output)
-    return output.trim()
-  }
+  const run = async (...args: readonly string[]) => (await home.succeeds(...args)).trim()
 
   it('of PostgreSQL is the name in the API and in aurora_version(), also after a change and in a clone', async () => {
     const { name: build } = engineNamed('postgres').versions.select('17')

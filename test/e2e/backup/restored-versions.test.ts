@@ -25,10 +25,6 @@ async function whyNotInstalled(): Promise<string | undefined> {
 
 describe('a snapshot', { skip: whyNoMount() ?? (await whyNotInstalled()) ?? false }, () => {
   let home: RegionHome
-  const succeeds = async (...args: string[]): Promise<void> => {
-    const { status, output } = await home.borealis(...args)
-    assert.equal(status, 0, output)
-  }
 
   async function ask(cluster: string, statement: string) {
     const client = await home.connect(cluster)
@@ -49,9 +45,9 @@ describe('a snapshot', { skip: whyNoMount() ?? (await whyNotInstalled()) ?? fals
   withSharedRegion(async (shared) => {
     // With one copy, the data comes from the backup store.
     home = shared
-    await succeeds('cluster', 'create', 'source', '--engine-version', EARLIER, '--readers', '0')
+    await home.succeeds('cluster', 'create', 'source', '--engine-version', EARLIER, '--readers', '0')
     await ask('source', 'CREATE TABLE kept AS SELECT generate_series(1, 1000) AS id')
-    await succeeds('snapshot', 'create', 'source', 'saved')
+    await home.succeeds('snapshot', 'create', 'source', 'saved')
   })
 
   it('is restored into another major version, with instances that are created at once', async () => {
@@ -76,11 +72,11 @@ describe('a snapshot', { skip: whyNoMount() ?? (await whyNotInstalled()) ?? fals
     await until('the reader follows', async () => (await contentOf('major')).readers === 1, 120_000)
     const expected = { release: MAJOR, sum: 500_500, readers: 1, signer: 'Borealis region rsa2048 g1, 2048 bits' }
     assert.deepEqual(await contentOf('major'), expected)
-    await succeeds('psql', 'major', '-c', 'SELECT 1')
+    await home.succeeds('psql', 'major', '-c', 'SELECT 1')
   })
 
   it('is restored into a later release', async () => {
-    await succeeds('snapshot', 'restore', 'saved', 'minor', '--engine-version', MINOR)
+    await home.succeeds('snapshot', 'restore', 'saved', 'minor', '--engine-version', MINOR)
     const { release, sum } = await contentOf('minor')
     assert.deepEqual([release, sum], [MINOR, 500_500])
   })
@@ -88,7 +84,7 @@ describe('a snapshot', { skip: whyNoMount() ?? (await whyNotInstalled()) ?? fals
   if (TESTS_ALL)
     it('keeps its version, and the command says why, when its data cannot be upgraded', async () => {
       await ask('source', 'CREATE TABLE functions (f regproc)')
-      await succeeds('snapshot', 'create', 'source', 'stuck')
+      await home.succeeds('snapshot', 'create', 'source', 'stuck')
       const { status, output } = await home.borealis('snapshot', 'restore', 'stuck', 'same', '--engine-version', '18')
       assert.match(output, /continues with version 17\.10: pg_upgrade failed: .*reg\* data types/s)
       const { release, sum } = await contentOf('same')

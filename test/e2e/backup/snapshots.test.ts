@@ -24,9 +24,7 @@ const postgres: Query = async (home, cluster, statement) => {
 }
 
 const mysql: Query = async (home, cluster, statement) => {
-  const { status, output } = await home.borealis('mysql', cluster, '-BN', '-e', statement)
-  assert.equal(status, 0, output)
-  return output.trim()
+  return (await home.succeeds('mysql', cluster, '-BN', '-e', statement)).trim()
 }
 
 const EXPIRY = '<Rule><ID>old</ID><Status>Enabled</Status><Filter/><Expiration><Days>30</Days></Expiration></Rule>'
@@ -85,11 +83,7 @@ for (const { engine, query, service, skip, create, count, add, other, values, fo
       return started
     }
 
-    const run = async (...args: readonly string[]): Promise<string> => {
-      const { status, output } = await home.borealis(...args)
-      assert.equal(status, 0, `borealis ${args.join(' ')}: ${output}`)
-      return output.trim()
-    }
+    const run = async (...args: readonly string[]) => (await home.succeeds(...args)).trim()
 
     before(async () => {
       server = await S3Server.start(service)

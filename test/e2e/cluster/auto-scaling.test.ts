@@ -25,11 +25,7 @@ const WAIT_MS = 180_000
 
 describe('a cluster under load', { skip: whyNoMount() ?? false }, () => {
   let home: RegionHome
-  const output = async (...args: string[]): Promise<string> => {
-    const { status, output } = await home.borealis(...args)
-    assert.equal(status, 0, output)
-    return output
-  }
+  const output = (...args: string[]) => home.succeeds(...args)
   const readers = async () => (await home.status()).instances.filter(({ role }) => role === 'reader')
   const insert = async (): Promise<void> => {
     const writer = await home.connect('shop')

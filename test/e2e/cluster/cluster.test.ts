@@ -51,8 +51,7 @@ describe('a cluster with readers', { skip }, () => {
   const failover = (to: string) =>
     home.api((rds) => rds.failoverDBCluster({ DBClusterIdentifier: 'demo', TargetDBInstanceIdentifier: to }))
   const deleteInstance = async (name: string): Promise<void> => {
-    const { status, output } = await home.borealis('instance', 'delete', name)
-    assert.equal(status, 0, output)
+    await home.succeeds('instance', 'delete', name)
   }
 
   /** Waits until all instances are available and the load continues. */
@@ -251,8 +250,7 @@ describe('a cluster with readers', { skip }, () => {
 
   it('gets certificates of another authority while sessions continue', async () => {
     const certificate = async (...args: readonly string[]): Promise<void> => {
-      const { status, output } = await home.borealis('certificate', ...args)
-      assert.equal(status, 0, output)
+      await home.succeeds('certificate', ...args)
     }
     const authorities = () => readFileSync(join(home.root, 'authority.crt'), 'utf8').match(/-----BEGIN[^-]+-/g) ?? []
     const { dnsName, address, port } = await endpointOf('instance', 'demo-2')
@@ -317,8 +315,7 @@ describe('a cluster with readers', { skip }, () => {
       { count: 20_000, sum: 200_010_000 },
     ])
     await ask('DROP TABLE unlogged')
-    const { status, output } = await home.borealis('failover', 'demo')
-    assert.equal(status, 0, output)
+    const output = await home.succeeds('failover', 'demo')
     assert.match(output, /^ +\d+\.\d s {2}cluster demo: failing-over\n/)
     assert.ok(output.endsWith(`\n${(await home.writer()).name} is the writer of demo now\n`), output)
     assert.notEqual((await home.writer()).name, second.name)
@@ -361,8 +358,7 @@ describe('a cluster with readers', { skip }, () => {
   })
 
   it('promotes a reader by its tier when the writer is deleted', async () => {
-    const { status, output } = await home.borealis('instance', 'create', 'demo', 'first', '--tier', '0')
-    assert.equal(status, 0, output)
+    await home.succeeds('instance', 'create', 'demo', 'first', '--tier', '0')
     await settled(4)
     const writer = await home.writer()
     signal(writer.pid, 'SIGKILL')
@@ -487,8 +483,7 @@ describe('a cluster with readers', { skip }, () => {
     await load.stop()
     console.log(`${load.acknowledged.size} rows`)
     await load.check()
-    const { status, output } = await home.borealis('volume', 'check', 'demo')
-    assert.equal(status, 0, output)
+    await home.succeeds('volume', 'check', 'demo')
   })
 
   it('is stopped by `down`, even if its region was killed before', async () => {

@@ -76,8 +76,7 @@ for (const [engine, { problem, list, query, fill, cachedMib }] of Object.entries
 
     process.kill(old.pid!, 'SIGKILL')
     await until('another instance is the writer', async () => (await home.writer()).name !== old.name, MS_MAX)
-    const cloned = await home.borealis('cluster', 'branch', 'demo', 'copy')
-    assert.equal(cloned.status, 0, cloned.output)
+    await home.succeeds('cluster', 'branch', 'demo', 'copy')
     const { instances } = await home.status()
     assert.equal(instances.length, 3)
     // The list may have been saved when 32 MiB were written.

@@ -85,8 +85,7 @@ describe('Performance Insights of PostgreSQL', () => {
   })
 
   it('is shown by borealis top', async () => {
-    const { status, output } = await cluster.home.borealis('top', 'busy', '--last', '10m')
-    assert.equal(status, 0, output)
+    const output = await cluster.home.succeeds('top', 'busy', '--last', '10m')
     assert.match(output, /^busy-1, writer of busy: \d\.\d\d active sessions.*\nhistory: seconds since /)
     assert.match(output, /% {2}Lock:\w+ +UPDATE seats SET owner = \$1 WHERE id = \$2\n/)
     assert.match((await cluster.home.borealis('top', 'busy-2')).output, /is off for busy-2: .* modify busy --insights/)
@@ -127,8 +126,7 @@ describe('Performance Insights of PostgreSQL', () => {
 
   it('keeps the history through a failover, and samples the new reader', async () => {
     const { home, resource } = cluster
-    const { status, output } = await home.borealis('failover', 'busy')
-    assert.equal(status, 0, output)
+    await home.succeeds('failover', 'busy')
     await until(
       'it is a reader',
       async () => {
@@ -159,8 +157,7 @@ describe('Performance Insights of PostgreSQL', () => {
   it('deletes the history when it is turned off', async () => {
     const folder = join(cluster.home.root, 'insights')
     assert.ok(existsSync(join(folder, `${cluster.resource.Identifier}.sqlite`)))
-    const { status, output } = await cluster.home.borealis('cluster', 'modify', 'busy', '--no-insights')
-    assert.equal(status, 0, output)
+    await cluster.home.succeeds('cluster', 'modify', 'busy', '--no-insights')
     await until('it is deleted', () => !existsSync(join(folder, `${cluster.resource.Identifier}.sqlite`)))
     await assert.rejects(cluster.keys('db.user'), { name: 'NotAuthorizedException' })
   })

@@ -22,8 +22,7 @@ describe('recommendations', () => {
   })
 
   async function create(name: string, engine: string): Promise<void> {
-    const { status, output } = await home.borealis('cluster', 'create', name, '--engine', engine, '--readers', '0')
-    assert.equal(status, 0, output)
+    await home.succeeds('cluster', 'create', name, '--engine', engine, '--readers', '0')
     await home.api((rds) =>
       rds.modifyDBInstance({ DBInstanceIdentifier: `${name}-1`, EnablePerformanceInsights: true }),
     )

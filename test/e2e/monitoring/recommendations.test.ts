@@ -1,6 +1,5 @@
 // e2e: if-time
 /** Recommendations for PostgreSQL, with bound parameters. `test/e2e/monitoring/recommendation-kinds.test.ts` has the longer cases, and MySQL. */
-import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { checkRecommendations } from '../../support/region/recommendation-check.ts'
@@ -11,8 +10,7 @@ describe('a PostgreSQL cluster that has lost an index and has a bloated table', 
   let home: RegionHome
   withSharedRegion(async (shared) => {
     home = shared
-    const { status, output } = await home.borealis('cluster', 'create', 'advised', '--readers', '0')
-    assert.equal(status, 0, output)
+    await home.succeeds('cluster', 'create', 'advised', '--readers', '0')
   })
 
   it('gets recommendations with measurements of clones, which their actions resolve', async (context) => {

@@ -22,11 +22,6 @@ describe('the columnar copies of a cluster', { skip: typeof found === 'string' &
   const user = found as OrdinaryUser
   let home: RegionHome
 
-  async function borealis(...args: string[]): Promise<void> {
-    const { status, output } = await home.borealis(...args)
-    assert.equal(status, 0, output)
-  }
-
   const runFolder = (instance: string): string => join(home.root, 'instances', instance, 'run')
 
   async function serverOf(role: string): Promise<CopiedServer> {
@@ -49,10 +44,10 @@ describe('the columnar copies of a cluster', { skip: typeof found === 'string' &
     cpSync(duckDb, inHome(duckDb), { recursive: true })
     chmodSync(inHome(duckDb), 0o755)
     await home.up()
-    await borealis('failure-detection', 'shared')
-    await borealis('cluster', 'create', 'shop', '--engine', 'mysql', '--readers', '1')
+    await home.succeeds('failure-detection', 'shared')
+    await home.succeeds('cluster', 'create', 'shop', '--engine', 'mysql', '--readers', '1')
     assert.deepEqual(home.processes('copy-main.ts'), [])
-    await borealis('cluster', 'modify', 'shop', '--parallel-query')
+    await home.succeeds('cluster', 'modify', 'shop', '--parallel-query')
     await withSession(runFolder((await home.writer('shop')).name), WAIT_MS_MAX, (query) =>
       query('CREATE DATABASE shop'),
     )
@@ -78,7 +73,7 @@ describe('the columnar copies of a cluster', { skip: typeof found === 'string' &
   })
 
   it('work after a failover', async () => {
-    await borealis('failover', 'shop')
+    await home.succeeds('failover', 'shop')
     await checkUnderWrites(await servers(), 3, [])
   })
 

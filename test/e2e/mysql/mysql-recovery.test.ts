@@ -82,11 +82,9 @@ describe('MySQL under load', { skip: (await mysqlProblem()) ?? false }, () => {
     }
     await load.stop()
     for (const { lsn, acknowledged } of points) {
-      const { status, output } = await home.borealis('cluster', 'branch', 'demo', 'past', '--at', `${lsn}`)
-      assert.equal(status, 0, output)
+      await home.succeeds('cluster', 'branch', 'demo', 'past', '--at', `${lsn}`)
       await onServer(home, (query) => checkLoad(query, acknowledged), 'past-1')
-      const deleted = await home.borealis('cluster', 'delete', 'past')
-      assert.equal(deleted.status, 0, deleted.output)
+      await home.succeeds('cluster', 'delete', 'past')
     }
   })
 })

@@ -211,8 +211,7 @@ describe('a MySQL cluster', { skip: (await mysqlProblem()) ?? false }, () => {
   })
 
   it('can be branched, and the branch does not replicate from the external source', async () => {
-    const { status, output } = await home.borealis('cluster', 'branch', 'demo', 'copy')
-    assert.equal(status, 0, output)
+    const output = await home.succeeds('cluster', 'branch', 'demo', 'copy')
     assert.match(output, /Replication into the DB cluster was stopped.*the external source/)
     const identity = await home.borealis('mysql', 'copy', '-BN', '-e', 'SELECT @@server_uuid')
     assert.match(identity.output, /^[\da-f-]{36}$/m)

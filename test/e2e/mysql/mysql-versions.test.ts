@@ -44,11 +44,7 @@ describe('versions of MySQL', { skip: findCondaClient() === undefined && 'microm
     rmSync(downloads, { recursive: true })
   })
 
-  async function run(...args: readonly string[]): Promise<string> {
-    const { status, output } = await home.borealis(...args)
-    assert.equal(status, 0, `${args.join(' ')}: ${output}`)
-    return output.trim()
-  }
+  const run = async (...args: readonly string[]) => (await home.succeeds(...args)).trim()
 
   async function refuses(message: RegExp, ...args: readonly string[]): Promise<void> {
     const before = readdirSync(enginesFolder(home.root))

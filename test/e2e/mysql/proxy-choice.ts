@@ -8,11 +8,7 @@ export async function checkProxyChoice(
   home: RegionHome,
   run: (statements: string, instance?: InstanceStatus) => Promise<string>,
 ): Promise<void> {
-  const succeeds = async (...args: string[]): Promise<string> => {
-    const { status, output } = await home.borealis(...args)
-    assert.equal(status, 0, output)
-    return output.trim()
-  }
+  const succeeds = async (...args: string[]) => (await home.succeeds(...args)).trim()
   /** Asks the load balancer of the reader endpoint, which only knows what is published. */
   const onReader = async (statement: string): Promise<string> => {
     const { endpoints } = await home.status()

@@ -37,12 +37,6 @@ describe('a cluster, for clients of Aurora', { skip }, () => {
   })
   after(() => home?.[Symbol.asyncDispose]())
 
-  const succeeds = async (...args: string[]): Promise<string> => {
-    const { status, output } = await home.borealis(...args)
-    assert.equal(status, 0, output)
-    return output
-  }
-
   it('gives other users no more access than docs/reference/sockets-and-files.md says', async (t) => {
     const other = foreignUser()
     if (other === undefined) return t.skip('changing the user needs root')
@@ -50,9 +44,12 @@ describe('a cluster, for clients of Aurora', { skip }, () => {
   })
 
   it('injects faults by command', async () => {
-    assert.match(await succeeds('fault', 'slow-disk', 'a2', '--ms', '1-2', '--seconds', '600'), /^a2: slow-disk, 100 %/)
-    assert.match(await succeeds('fault', 'cut', 'c', '--seconds', '5'), /c1: cut, \d s left\nc2: cut, \d s left/)
-    assert.match(await succeeds('fault', 'list'), /a2 +slow-disk +100 %, 1 to 2 ms, \d+ s left/)
+    assert.match(
+      await home.succeeds('fault', 'slow-disk', 'a2', '--ms', '1-2', '--seconds', '600'),
+      /^a2: slow-disk, 100 %/,
+    )
+    assert.match(await home.succeeds('fault', 'cut', 'c', '--seconds', '5'), /c1: cut, \d s left\nc2: cut, \d s left/)
+    assert.match(await home.succeeds('fault', 'list'), /a2 +slow-disk +100 %, 1 to 2 ms, \d+ s left/)
     const unknown = await home.borealis('fault', 'cut', 'x9')
     assert.deepEqual([unknown.status, /no zone or storage node x9/.test(unknown.output)], [1, true], unknown.output)
     const wrong = await home.borealis('fault', 'slow-disk', 'a1', '--percent', '101')
@@ -68,9 +65,9 @@ describe('a cluster, for clients of Aurora', { skip }, () => {
     } finally {
       await client.end()
     }
-    assert.match(await succeeds('fault', 'list'), /c2 +slow-disk +50 %, 1 to 2 ms/)
-    await succeeds('fault', 'heal')
-    assert.match(await succeeds('fault', 'list'), /no faults are active/)
+    assert.match(await home.succeeds('fault', 'list'), /c2 +slow-disk +50 %, 1 to 2 ms/)
+    await home.succeeds('fault', 'heal')
+    assert.match(await home.succeeds('fault', 'list'), /no faults are active/)
   })
 
   it('answers requests of SQL functions for buckets', async () => {
@@ -89,15 +86,15 @@ describe('a cluster, for clients of Aurora', { skip }, () => {
 
   it('can be rewound and brought forward again, even if its region is killed meanwhile', () =>
     checkBacktrack(home, (statements, instance) =>
-      succeeds('psql', 'demo', ...(instance === undefined ? [] : [`--host=${instance.host}`]), '-Atc', statements),
+      home.succeeds('psql', 'demo', ...(instance === undefined ? [] : [`--host=${instance.host}`]), '-Atc', statements),
     ))
 
   it('restores a snapshot without copying data, with all committed rows and none that came later', async () => {
-    await succeeds('psql', 'demo', '-c', 'CREATE TABLE kept AS SELECT 1 AS id')
-    await succeeds('snapshot', 'create', 'demo', 'first')
-    await succeeds('psql', 'demo', '-c', 'INSERT INTO kept VALUES (2)')
-    await succeeds('snapshot', 'restore', 'first', 'restored')
-    assert.equal(await succeeds('psql', 'restored', '-Atc', 'SELECT id FROM kept'), '1\n')
+    await home.succeeds('psql', 'demo', '-c', 'CREATE TABLE kept AS SELECT 1 AS id')
+    await home.succeeds('snapshot', 'create', 'demo', 'first')
+    await home.succeeds('psql', 'demo', '-c', 'INSERT INTO kept VALUES (2)')
+    await home.succeeds('snapshot', 'restore', 'first', 'restored')
+    assert.equal(await home.succeeds('psql', 'restored', '-Atc', 'SELECT id FROM kept'), '1\n')
     const { clusters } = await home.status()
     const volumeOf = (cluster: string) =>
       parseVolumeName(clusters.find(({ name }) => name === cluster)?.volume.id ?? '') ?? assert.fail()

@@ -33,11 +33,6 @@ describe('a cluster of any version', { skip: whyNoMount() ?? false }, () => {
   })
   after(async () => home?.[Symbol.asyncDispose]())
 
-  const succeeds = async (...args: string[]): Promise<void> => {
-    const { status, output } = await home.borealis(...args)
-    assert.equal(status, 0, output)
-  }
-
   /** Asks the engine whether it is streaming, because a reader can also get WAL from the volume, with more lag. */
   async function streams(cluster: string): Promise<boolean> {
     const { instances } = await home.status()
@@ -54,11 +49,11 @@ describe('a cluster of any version', { skip: whyNoMount() ?? false }, () => {
   for (const major of someOf(INSTALLABLE_MAJORS)) {
     it(`has a reader that follows the writer, also after a failover: ${major}`, async () => {
       const name = `v${major}`
-      await succeeds('cluster', 'create', name, '--engine-version', `${major}`, '--readers', '1')
+      await home.succeeds('cluster', 'create', name, '--engine-version', `${major}`, '--readers', '1')
       await until('the reader follows', () => streams(name))
-      await succeeds('failover', name)
+      await home.succeeds('failover', name)
       await until('the old writer follows the new one', () => streams(name))
-      await succeeds('cluster', 'delete', name)
+      await home.succeeds('cluster', 'delete', name)
     })
   }
 
@@ -68,7 +63,7 @@ describe('a cluster of any version', { skip: whyNoMount() ?? false }, () => {
     } catch (error) {
       return t.skip(installProblem(error))
     }
-    await succeeds('cluster', 'create', 'debian', '--engine-version', DEBIAN_RELEASE, '--readers', '1')
+    await home.succeeds('cluster', 'create', 'debian', '--engine-version', DEBIAN_RELEASE, '--readers', '1')
     const master = await home.connect('debian')
     try {
       for (const statement of [
@@ -123,7 +118,7 @@ describe('a cluster of any version', { skip: whyNoMount() ?? false }, () => {
     } catch (error) {
       return t.skip(installProblem(error))
     }
-    await succeeds('cluster', 'create', 'old', '--engine-version', '17.10', '--readers', '1')
+    await home.succeeds('cluster', 'create', 'old', '--engine-version', '17.10', '--readers', '1')
     const before = await home.connect('old')
     try {
       for (const statement of [
@@ -139,7 +134,7 @@ describe('a cluster of any version', { skip: whyNoMount() ?? false }, () => {
     // Times of the past are exact to a second.
     await pause(1100)
     const beforeUpgrade = new Date().toISOString()
-    await succeeds('cluster', 'modify', 'old', '--engine-version', DEBIAN_RELEASE)
+    await home.succeeds('cluster', 'modify', 'old', '--engine-version', DEBIAN_RELEASE)
     await until('the reader follows', () => streams('old'))
     const instances = (await home.status()).instances.filter((each) => each.cluster === 'old')
     assert.equal(instances.length, 2)
@@ -174,7 +169,7 @@ describe('a cluster of any version', { skip: whyNoMount() ?? false }, () => {
         await client.end()
       }
     }
-    await succeeds('cluster', 'create', 'major', '--engine-version', '14', '--readers', '1')
+    await home.succeeds('cluster', 'create', 'major', '--engine-version', '14', '--readers', '1')
     for (const statement of [
       'CREATE EXTENSION hstore',
       'CREATE TABLE words (id serial, word text COLLATE "und-x-icu" PRIMARY KEY, more hstore, length int)',
@@ -216,7 +211,7 @@ describe('a cluster of any version', { skip: whyNoMount() ?? false }, () => {
     await pause(1100)
     const beforeUpgrade = new Date().toISOString()
     await pause(1100)
-    await succeeds(...upgrade)
+    await home.succeeds(...upgrade)
     await until('the reader follows', () => streams('major'))
     const instances = (await home.status()).instances.filter((each) => each.cluster === 'major')
     assert.equal(instances.length, 2)

@@ -30,12 +30,6 @@ describe('a cluster with instances of two classes', { skip: whyNoMount() ?? fals
   const addInstance = (DBInstanceIdentifier: string, DBInstanceClass: string) =>
     home.api((rds) => rds.createDBInstance({ ...CLUSTER, DBInstanceIdentifier, DBInstanceClass }))
 
-  async function succeeds(...args: string[]): Promise<string> {
-    const { status, output } = await home.borealis(...args)
-    assert.equal(status, 0, output)
-    return output
-  }
-
   async function inSession<T>(use: (client: pg.Client) => Promise<T>): Promise<T> {
     const client = await home.connect('shop')
     return use(client).finally(() => client.end())
@@ -80,7 +74,7 @@ describe('a cluster with instances of two classes', { skip: whyNoMount() ?? fals
     assert.equal(await settingsOf('small'), '8 8 off')
     await addInstance('large', 'db.r6g.8xlarge')
     assert.equal(await settingsOf('large'), '64 16 off')
-    await succeeds('failover', 'shop')
+    await home.succeeds('failover', 'shop')
     assert.equal(await settingsOf('small'), '64 8 off')
   })
 
@@ -93,11 +87,11 @@ describe('a cluster with instances of two classes', { skip: whyNoMount() ?? fals
       await capture(client, LOOKUP, 1)
       await client.query('CREATE INDEX ON orders (number)')
       const [, plan] = await capture(client, LOOKUP, 2)
-      await succeeds('recommendations', 'shop', '--analyze')
+      await home.succeeds('recommendations', 'shop', '--analyze')
       assert.equal(await planOf(client, LOOKUP), 'Seq Scan')
 
       await turnOn('apg_plan_mgmt.auto_evolve', 'immediate')
-      const output = await succeeds('recommendations', 'shop', '--analyze')
+      const output = await home.succeeds('recommendations', 'shop', '--analyze')
       assert.equal(await planOf(client, LOOKUP), 'Index Scan', output)
       const events = await clusterEvents(home, 'shop', 'planApproved', 'planEvolutionFailed')
       assert.match(

@@ -26,11 +26,7 @@ describe('PostgreSQL 13', { skip }, () => {
   })
   after(() => home?.[Symbol.asyncDispose]())
 
-  async function succeeds(...args: string[]): Promise<string> {
-    const { status, output } = await home.borealis(...args)
-    assert.equal(status, 0, output)
-    return output.trim()
-  }
+  const succeeds = async (...args: string[]) => (await home.succeeds(...args)).trim()
   const sql = (statement: string, cluster = 'old') => succeeds('psql', cluster, '-qAtc', statement)
   const folderOf = ({ name }: InstanceStatus, folder: string) => join(home.root, 'instances', name, folder)
 

@@ -223,8 +223,7 @@ describe('an installation by an earlier version of Borealis', {
     )
 
     await home.up()
-    const { status, output } = await home.borealis('cluster', 'create', 'old', '--engine-version', '17.12')
-    assert.equal(status, 0, output)
+    await home.succeeds('cluster', 'create', 'old', '--engine-version', '17.12')
     const client = await home.connect('old')
     try {
       const isListed = async () =>

@@ -39,8 +39,7 @@ describe('PostgreSQL on the volume', { skip }, () => {
   })
 
   async function checkVolume(): Promise<void> {
-    const { status, output } = await home.borealis('volume', 'check', 'demo')
-    assert.equal(status, 0, output)
+    const output = await home.succeeds('volume', 'check', 'demo')
     assert.match(output, /^\d+ files: 0 problems\n\d+ blocks in [3-9]\d* copies at LSN \d+: 0 differences\n$/)
   }
 

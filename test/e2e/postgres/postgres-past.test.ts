@@ -116,12 +116,6 @@ describe('an earlier state of a cluster', { skip }, () => {
     }
   }
 
-  async function succeeds(...args: readonly string[]): Promise<string> {
-    const { status, output } = await home.borealis(...args)
-    assert.equal(status, 0, output)
-    return output
-  }
-
   async function empty(name: string): Promise<string> {
     mkdirSync(join(folder, name))
     return join(folder, name)
@@ -130,7 +124,7 @@ describe('an earlier state of a cluster', { skip }, () => {
   const clusters = async (): Promise<string[]> => (await home.status()).clusters.map(({ name }) => name)
 
   it('can be branched at an LSN into a separate cluster with the same users', async () => {
-    const output = await succeeds('cluster', 'branch', 'demo', 'at-lsn', '--at', `${thousandLsn}`)
+    const output = await home.succeeds('cluster', 'branch', 'demo', 'at-lsn', '--at', `${thousandLsn}`)
     assert.match(output, new RegExp(`^branch at-lsn of demo at LSN ${thousandLsn} is available at 127[.]`))
     assert.equal(await rowsIn('at-lsn'), 1000)
     await query('at-lsn', 'INSERT INTO t VALUES (0)')
@@ -138,9 +132,9 @@ describe('an earlier state of a cluster', { skip }, () => {
   })
 
   it('can also be selected by time, with the current time as the default', async () => {
-    await succeeds('cluster', 'branch', 'demo', 'at-time', '--at', thousandAt)
+    await home.succeeds('cluster', 'branch', 'demo', 'at-time', '--at', thousandAt)
     assert.equal(await rowsIn('at-time'), 1000)
-    await succeeds('cluster', 'branch', 'demo', 'at-head')
+    await home.succeeds('cluster', 'branch', 'demo', 'at-head')
     assert.equal(await rowsIn('at-head'), 2000)
   })
 
@@ -150,22 +144,25 @@ describe('an earlier state of a cluster', { skip }, () => {
     await pause(TIME_STEP_MS)
     const emptyAt = new Date().toISOString()
     await pause(TIME_STEP_MS)
-    assert.match(await succeeds('cluster', 'reset', 'at-head'), /^branch at-head has the present data of its source\n/)
+    assert.match(
+      await home.succeeds('cluster', 'reset', 'at-head'),
+      /^branch at-head has the present data of its source\n/,
+    )
     assert.equal(await rowsIn('at-head'), 2000)
     const { host, port, name } = await home.writer('at-head')
     assert.deepEqual([host, port, name], [before.host, before.port, before.name])
-    assert.match(await succeeds('diff', 'at-head', '--from', emptyAt), /^postgres +public[.]t +changed /m)
+    assert.match(await home.succeeds('diff', 'at-head', '--from', emptyAt), /^postgres +public[.]t +changed /m)
   })
 
   it('of a branch can be from before the branch point, and be kept for a limited time', async () => {
-    await succeeds('cluster', 'branch', 'at-head', 'through', '--at', `${thousandLsn}`, '--ttl', '2h')
+    await home.succeeds('cluster', 'branch', 'at-head', 'through', '--at', `${thousandLsn}`, '--ttl', '2h')
     assert.equal(await rowsIn('through'), 1000)
-    assert.match(await succeeds('cluster', 'list'), new RegExp(`through .* at-head at LSN ${thousandLsn}\n`))
-    assert.match(await succeeds('status'), /^through will be deleted in 1h 59m$/m)
-    const branches = await succeeds('cluster', 'branches')
+    assert.match(await home.succeeds('cluster', 'list'), new RegExp(`through .* at-head at LSN ${thousandLsn}\n`))
+    assert.match(await home.succeeds('status'), /^through will be deleted in 1h 59m$/m)
+    const branches = await home.succeeds('cluster', 'branches')
     assert.match(branches, new RegExp(`^through +at-head +LSN ${thousandLsn} +\\d+s +1h 59m +\\d+ MiB$`, 'm'))
     assert.match(branches, new RegExp(`^at-time +demo +${thousandAt} +(?:\\d+[ms] )+ *- +\\d+ MiB$`, 'm'))
-    await succeeds('cluster', 'modify', 'through', '--ttl', '1s')
+    await home.succeeds('cluster', 'modify', 'through', '--ttl', '1s')
     await until('the branch is deleted', async () => !(await clusters()).includes('through'))
   })
 
@@ -288,7 +285,7 @@ describe('an earlier state of a cluster', { skip }, () => {
     await query('demo', 'DROP TABLE lost')
     await query('demo', 'CREATE TABLE "new table" AS SELECT 1 AS i')
     await query('demo', 'ALTER TABLE quiet ADD note int')
-    const changes = await succeeds('diff', 'demo', '--from', thousandAt)
+    const changes = await home.succeeds('diff', 'demo', '--from', thousandAt)
     const lines = changes.split('\n').map((line) => line.replaceAll(/ {2,}/g, ' | '))
     assert.deepEqual(lines.slice(0, 5), [
       'DATABASE | TABLE | CHANGE | WRITTEN',
@@ -299,13 +296,16 @@ describe('an earlier state of a cluster', { skip }, () => {
     ])
     assert.match(lines[4] ?? '', /^postgres \| public[.]t \| changed \| \d+ KiB$/)
     assert.equal(lines[5], '')
-    assert.equal(await succeeds('diff', 'demo', '--from', thousandAt, '--to', thousandAt), 'no table has changed\n')
+    assert.equal(
+      await home.succeeds('diff', 'demo', '--from', thousandAt, '--to', thousandAt),
+      'no table has changed\n',
+    )
   })
 
   it('can be compared with another cluster row by row', async () => {
     await query('demo', `CREATE TABLE "odd\nname" AS SELECT E'a,"b"\\n' AS t, NULL::int AS n, '\\x00ff'::bytea AS b`)
     const rows: { table: string; onlyIn: string; row: object }[] = JSON.parse(
-      await succeeds('diff', 'at-lsn', '--with', 'demo', '--json'),
+      await home.succeeds('diff', 'at-lsn', '--with', 'demo', '--json'),
     )
     const of = (table: string) => rows.filter((each) => each.table === table)
     assert.deepEqual(of('public.odd\nname'), [
@@ -390,10 +390,10 @@ describe('an earlier state of a cluster', { skip }, () => {
     const withSlot = new Date().toISOString()
     await pause(TIME_STEP_MS)
 
-    await succeeds('cluster', 'branch', 'slots', 'slots-branch')
+    await home.succeeds('cluster', 'branch', 'slots', 'slots-branch')
     await clone('slots', 'slots-default', `default.${Engine}17`)
-    await succeeds('backtrack', 'slots', withSlot)
-    assert.match(await succeeds('psql', 'slots', '--at', withSlot, '-qAtc', 'SELECT max(i) FROM quiet'), /^2$/m)
+    await home.succeeds('backtrack', 'slots', withSlot)
+    assert.match(await home.succeeds('psql', 'slots', '--at', withSlot, '-qAtc', 'SELECT max(i) FROM quiet'), /^2$/m)
     for (const name of ['slots', 'slots-branch', 'slots-default']) {
       const changes = `pg_logical_slot_get_changes('changes', NULL, NULL) WHERE data LIKE '%INSERT%'`
       const found = `SELECT count(*)::int, current_setting('rds.logical_replication') FROM ${changes}`
@@ -405,15 +405,15 @@ describe('an earlier state of a cluster', { skip }, () => {
       rds.describeDBInstances({ DBInstanceIdentifier: 'slots-default-1' }),
     )
     assert.match(`${DBInstances?.[0]?.StatusInfos?.[0]?.Message}`, /rds.logical_replication.*slots: changes/)
-    for (const name of ['slots-default', 'slots-branch', 'slots']) await succeeds('cluster', 'delete', name)
+    for (const name of ['slots-default', 'slots-branch', 'slots']) await home.succeeds('cluster', 'delete', name)
   })
 
   it('remains available in branches after the cluster was deleted', async () => {
-    await succeeds('cluster', 'branch', 'at-head', 'of-branch')
+    await home.succeeds('cluster', 'branch', 'at-head', 'of-branch')
     // A branch is written while it is detached from the deleted volume.
     const client = await home.connect('at-lsn')
     let isDeleted = false
-    const deletion = succeeds('cluster', 'delete', 'demo').finally(() => {
+    const deletion = home.succeeds('cluster', 'delete', 'demo').finally(() => {
       isDeleted = true
     })
     let written = 0
@@ -428,10 +428,10 @@ describe('an earlier state of a cluster', { skip }, () => {
     for (const [name, count] of Object.entries(counts)) {
       await query(name, 'CREATE TABLE mine (i int)')
       assert.equal(await rowsIn(name), count, name)
-      assert.match(await succeeds('volume', 'check', name), /: 0 differences\n/)
+      assert.match(await home.succeeds('volume', 'check', name), /: 0 differences\n/)
     }
     await home.down()
-    await succeeds('up', '--detach', '--no-demo', ...UP)
+    await home.succeeds('up', '--detach', '--no-demo', ...UP)
     for (const [name, count] of Object.entries(counts)) assert.equal(await rowsIn(name), count, name)
   })
 })

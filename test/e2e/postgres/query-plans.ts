@@ -21,8 +21,7 @@ async function enable(home: RegionHome, cluster: string, family: string): Promis
     await rds.modifyDBCluster({ DBClusterIdentifier: cluster, ...GROUP })
   })
   for (const { name } of (await home.status()).instances.filter((each) => each.cluster === cluster)) {
-    const { status, output } = await home.borealis('instance', 'reboot', name)
-    assert.equal(status, 0, output)
+    await home.succeeds('instance', 'reboot', name)
   }
 }
 

@@ -177,11 +177,6 @@ describe('a cluster with a subscription', () => {
     const client = await home.connect(cluster)
     return (await client.query(statement).finally(() => client.end())).rows
   }
-  async function succeeds(...args: readonly string[]): Promise<string> {
-    const { status, output } = await home.borealis(...args)
-    assert.equal(status, 0, output)
-    return output
-  }
   const untilCount = (count: number) =>
     until(`it has ${count} rows`, async () => (await rows('orders', COUNT))[0]?.count === count, PATIENCE_MS)
 
@@ -189,7 +184,7 @@ describe('a cluster with a subscription', () => {
     home = shared
     const started = await startPublisher('17')
     publisher = started.publisher
-    await succeeds('cluster', 'create', 'orders', '--readers', '0')
+    await home.succeeds('cluster', 'create', 'orders', '--readers', '0')
     await rows('orders', 'CREATE TABLE orders (id int PRIMARY KEY)')
     await rows('orders', `CREATE SUBSCRIPTION feed CONNECTION '${started.connection}' PUBLICATION orders`)
     await untilCount(1)
@@ -197,9 +192,9 @@ describe('a cluster with a subscription', () => {
   after(() => publisher?.remove())
 
   it('gets the rows that arrive while it is stopped and a clone runs', async () => {
-    await succeeds('cluster', 'stop', 'orders')
+    await home.succeeds('cluster', 'stop', 'orders')
     await publisher.query('INSERT INTO orders DEFAULT VALUES')
-    assert.match(await succeeds('cluster', 'branch', 'orders', 'clone'), WARNING)
+    assert.match(await home.succeeds('cluster', 'branch', 'orders', 'clone'), WARNING)
     subscribed = `${(await home.status()).clusters.find(({ name }) => name === 'clone')?.branchOf?.lsn}`
     assert.deepEqual(await rows('clone', SUBSCRIPTIONS), DETACHED)
     assert.notEqual(
@@ -209,18 +204,18 @@ describe('a cluster with a subscription', () => {
     const source = { SourceType: 'db-cluster', SourceIdentifier: 'clone' } as const
     const { Events = [] } = await home.api((rds) => rds.describeEvents(source))
     assert.equal(Events.filter(({ Message = '' }) => WARNING.test(Message)).length, 1)
-    await succeeds('cluster', 'start', 'orders')
+    await home.succeeds('cluster', 'start', 'orders')
     await untilCount(2)
     assert.deepEqual(await rows('orders', SUBSCRIPTIONS), ATTACHED)
   })
 
   it('keeps its slot when the clone is reset', async () => {
-    assert.match(await succeeds('cluster', 'reset', 'clone'), WARNING)
+    assert.match(await home.succeeds('cluster', 'reset', 'clone'), WARNING)
     assert.deepEqual(await rows('clone', SUBSCRIPTIONS), DETACHED)
   })
 
   it('stops replicating after a backtrack, instead of skipping what it had confirmed', async () => {
-    assert.match(await succeeds('backtrack', 'orders', subscribed), WARNING)
+    assert.match(await home.succeeds('backtrack', 'orders', subscribed), WARNING)
     assert.deepEqual(await rows('orders', SUBSCRIPTIONS), DETACHED)
   })
 })

@@ -97,16 +97,7 @@ describe('network isolation', { skip: whyNoMount() ?? false }, () => {
     const { subnet } = await tenant.createVpc()
     await using inner = await RegionHome.make([])
     const up = [process.execPath, BOREALIS, 'up', '--detach', '--copies', '1', '--readers', '1', '--memory-mib', '128']
-    const { status, output } = await home.borealis(
-      'exec',
-      '--subnet',
-      subnet,
-      '--',
-      'env',
-      `BOREALIS_HOME=${inner.root}`,
-      ...up,
-    )
-    assert.equal(status, 0, output)
+    const output = await home.succeeds('exec', '--subnet', subnet, '--', 'env', `BOREALIS_HOME=${inner.root}`, ...up)
     assert.match(output, /already in use/)
     assert.match((await inner.borealis('status')).output, /already in use/)
     assert.match(inner.logs(), /the engine has no network isolation: .*already in use/)

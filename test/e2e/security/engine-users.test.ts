@@ -23,8 +23,7 @@ describe('the users of engines', { skip, timeout: 300_000 }, () => {
   before(async () => {
     home = await RegionHome.make(['--memory-mib', '64', '--copies', '1'])
     await home.up()
-    const { status, output } = await home.borealis('cluster', 'create', 'other')
-    assert.equal(status, 0, output)
+    await home.succeeds('cluster', 'create', 'other')
   })
   after(() => home?.[Symbol.asyncDispose]())
 

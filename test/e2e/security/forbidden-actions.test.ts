@@ -92,24 +92,19 @@ describe('forbidden actions', { skip: whyNoMount() ?? false }, () => {
     chmodSync(home.root, 0o755)
     mkdirSync(join(home.root, 'exports'))
     symlinkSync(home.root, join(home.root, 'exports', 'link'))
-    await succeeds('up', '--detach', ...UP_ARGUMENTS, '--export-folder', join(home.root, 'exports'))
+    await home.succeeds('up', '--detach', ...UP_ARGUMENTS, '--export-folder', join(home.root, 'exports'))
   })
   after(() => home?.[Symbol.asyncDispose]())
 
-  const succeeds = async (...args: string[]): Promise<void> => {
-    const { status, output } = await home.borealis(...args)
-    assert.equal(status, 0, output)
-  }
-
   it('exports go into a listed folder through the API, and into any folder by the command, but never through links', async () => {
     const at = (path: string): string => join(home.root, path)
-    await succeeds('cluster', 'create', 'source')
+    await home.succeeds('cluster', 'create', 'source')
     const client = await home.connect('source')
     await client.query('CREATE TABLE numbers AS SELECT 7 AS n').finally(() => client.end())
     for (const folder of ['unlisted', 'exports/daily']) mkdirSync(at(folder))
     const linked = await home.borealis('export', 'source', '--to', at('exports/link/unlisted'))
     assert.match(linked.output, /exports\/link must be a directory, not a link/)
-    await succeeds('export', 'source', '--to', at('unlisted'), '--name', 'Any')
+    await home.succeeds('export', 'source', '--to', at('unlisted'), '--name', 'Any')
     const files = globSync(at('unlisted/any/postgres/public.numbers/1/*.parquet')).map((path) => readFileSync(path))
     assert.deepEqual((await readParquet(files)).rows, [{ n: 7 }])
     assert(!existsSync(at('unlisted/any/.unfinished')))
@@ -122,7 +117,7 @@ describe('forbidden actions', { skip: whyNoMount() ?? false }, () => {
       await until('its temporary cluster is gone', async () => (await home.status()).clusters.length === 1, PATIENCE_MS)
     })
     assert(existsSync(at('exports/daily/listed/export_info_listed.json')))
-    await succeeds('cluster', 'delete', 'source')
+    await home.succeeds('cluster', 'delete', 'source')
   })
 
   for (const engine of ENGINES)
@@ -131,8 +126,16 @@ describe('forbidden actions', { skip: whyNoMount() ?? false }, () => {
         const problem = await install(engine, version.name)
         if (problem !== undefined) return t.skip(problem)
         const cluster = `${engine.shortName}-${version.name.replace(/\W|_/g, '-')}`
-        await succeeds('cluster', 'create', cluster, '--engine', engine.shortName, '--engine-version', version.name)
-        t.after(() => succeeds('cluster', 'delete', cluster))
+        await home.succeeds(
+          'cluster',
+          'create',
+          cluster,
+          '--engine',
+          engine.shortName,
+          '--engine-version',
+          version.name,
+        )
+        t.after(() => home.succeeds('cluster', 'delete', cluster))
         const target = { home, cluster, version }
 
         const uid = foreignUser()

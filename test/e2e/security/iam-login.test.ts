@@ -117,8 +117,7 @@ it('a user with rds_iam logs in with a token, and not with a password or a token
 
     await t.test('tokens work in each step of a rotation of the authority', async () => {
       const succeeds = async (...args: string[]): Promise<void> => {
-        const { status, output } = await home.borealis('certificate', ...args)
-        assert.equal(status, 0, output)
+        await home.succeeds('certificate', ...args)
       }
       const CACertificateIdentifier = 'rds-ca-rsa2048-g1'
       for (const step of [

@@ -35,11 +35,7 @@ const masterOf = (home: RegionHome, cluster = 'demo'): SqlUser => ({
   },
 })
 
-async function succeeds(home: RegionHome, ...args: string[]): Promise<string> {
-  const { status, output } = await home.borealis(...args)
-  assert.equal(status, 0, output)
-  return output.trim()
-}
+const succeeds = async (home: RegionHome, ...args: string[]) => (await home.succeeds(...args)).trim()
 
 describe('an ordinary user', { skip }, () => {
   const user = found as OrdinaryUser
@@ -128,8 +124,7 @@ describe('an ordinary user', { skip }, () => {
 
   it('can replace the file server under the running engine', async () => {
     const { instance, engine } = await available()
-    const { status, output } = await home.borealis('patch', 'demo')
-    assert.equal(status, 0, output)
+    await home.succeeds('patch', 'demo')
     assert.equal(await rows(), 1000)
     assert.deepEqual(await available(), { instance, engine })
   })
@@ -227,8 +222,7 @@ describe('an ordinary user', { skip }, () => {
     const again = await plain.connect()
     assert.equal((await again.query('SELECT FROM filled')).rowCount, 1000)
     await again.end()
-    const deleted = await plain.borealis('cluster', 'delete', 'demo')
-    assert.equal(deleted.status, 0, deleted.output)
+    await plain.succeeds('cluster', 'delete', 'demo')
     assert.deepEqual(readdirSync(join(plain.root, 'databases')), [])
   })
 

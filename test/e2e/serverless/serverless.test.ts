@@ -49,8 +49,7 @@ describe('a serverless cluster', { skip: whyNot }, () => {
 
   it('follows a new range without ending a session', async () => {
     await using session = await cluster.connect()
-    const { status, output } = await home.borealis('cluster', 'modify', 'app', '--min-capacity=2', '--max-capacity=2')
-    assert.equal(status, 0, output)
+    await home.succeeds('cluster', 'modify', 'app', '--min-capacity=2', '--max-capacity=2')
     await cluster.untilCapacity(2)
     await until('the reload', async () => (await session.value('SHOW effective_cache_size')) === '2457MB', WAIT_MS)
     const { DBClusters: [described] = [] } = await home.api((rds) =>

@@ -46,8 +46,7 @@ describe('the number of copies of a region', () => {
   }
 
   async function hasCopies(expected: RegExp): Promise<void> {
-    const { status, output } = await home.borealis('volume', 'check', 'demo')
-    assert.equal(status, 0, output)
+    const output = await home.succeeds('volume', 'check', 'demo')
     assert.match(output, expected)
   }
 
@@ -63,8 +62,7 @@ describe('the number of copies of a region', () => {
       ['3', ['a1', 'b1', 'c1']],
     ] as const) {
       await whileWriting(async () => {
-        const { status, output } = await home.borealis('up', '--detach', '--copies', copies)
-        assert.equal(status, 0, output)
+        await home.succeeds('up', '--detach', '--copies', copies)
       })
       assert.deepEqual(await nodes(), expected)
       await hasCopies(/in 3 copies/)
@@ -73,13 +71,11 @@ describe('the number of copies of a region', () => {
 
   it('stays the same when a storage node is replaced', async () => {
     await whileWriting(async () => {
-      const { status, output } = await home.borealis('volume', 'replace-node', 'b1')
-      assert.equal(status, 0, output)
+      await home.succeeds('volume', 'replace-node', 'b1')
     })
     assert.deepEqual(await nodes(), ['a1', 'b2', 'c1'])
     await whileWriting(async () => {
-      const { status, output } = await home.borealis('volume', 'replace-node', 'a1', '--lost')
-      assert.equal(status, 0, output)
+      await home.succeeds('volume', 'replace-node', 'a1', '--lost')
     })
     assert.deepEqual(await nodes(), ['a2', 'b2', 'c1'])
     await hasCopies(/in 3 copies/)
@@ -88,8 +84,7 @@ describe('the number of copies of a region', () => {
   if (TESTS_ALL)
     it('never uses the folder of a node that was replaced', async () => {
       for (const copies of ['1', '3']) {
-        const { status, output } = await home.borealis('up', '--detach', '--copies', copies)
-        assert.equal(status, 0, output)
+        await home.succeeds('up', '--detach', '--copies', copies)
       }
       assert.deepEqual(await nodes(), ['a2', 'b2', 'c1'])
       await hasCopies(/in 3 copies/)
@@ -97,8 +92,7 @@ describe('the number of copies of a region', () => {
 
   it('is kept by the home', async () => {
     await home.down()
-    const { status, output } = await home.borealis('up', '--detach')
-    assert.equal(status, 0, output)
+    await home.succeeds('up', '--detach')
     assert.deepEqual(await nodes(), ['a2', 'b2', 'c1'])
     await hasCopies(/in 3 copies/)
   })

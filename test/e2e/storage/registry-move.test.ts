@@ -1,7 +1,6 @@
 // e2e: always
 /** The registry of a region moves to etcd and back, while its instances and zones keep running under load. */
 
-import assert from 'node:assert/strict'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { after, before, describe, it } from 'node:test'
 import { moveRegistryToEtcd, moveRegistryToFile } from '../../../src/host/etcd/registry-place.ts'
@@ -73,7 +72,6 @@ describe('a region whose registry moves', { skip: whyNoMount() ?? false }, () =>
   it('has all acknowledged rows, and all copies are the same', async () => {
     await load.stop()
     await load.check()
-    const { status, output } = await home.borealis('volume', 'check', 'demo')
-    assert.equal(status, 0, output)
+    await home.succeeds('volume', 'check', 'demo')
   })
 })

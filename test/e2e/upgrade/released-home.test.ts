@@ -84,8 +84,7 @@ describe('a home of the first release', { skip: whyNoMount() ?? false }, () => {
 
   it('has identical copies', async () => {
     for (const cluster of ['demo', 'past', 'old']) {
-      const { status, output } = await home.borealis('volume', 'check', cluster)
-      assert.equal(status, 0, output)
+      await home.succeeds('volume', 'check', cluster)
     }
   })
 })

@@ -53,11 +53,7 @@ function openHome(release: string): void {
   const available = (cluster: string) =>
     until(`${cluster} is available`, async () => (await home.writer(cluster)).state === 'available', 120_000)
 
-  const run = async (...args: readonly string[]): Promise<string> => {
-    const { status, output } = await home.borealis(...args)
-    assert.equal(status, 0, `borealis ${args.join(' ')}: ${output}`)
-    return output.trim()
-  }
+  const run = async (...args: readonly string[]) => (await home.succeeds(...args)).trim()
 
   /** @returns the first row */
   const ask = async (cluster: string, text: string, login?: { user: string; password: string }): Promise<unknown> => {

@@ -22,7 +22,7 @@ export class OneHost implements Topology {
 
   async start(): Promise<void> {
     await this.home.up()
-    await this.home.borealis('failure-detection', 'shared')
+    await this.home.succeeds('failure-detection', 'shared')
     mkdirSync(this.failpoints)
   }
 

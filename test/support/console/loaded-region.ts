@@ -97,8 +97,7 @@ export class LoadedRegion implements AsyncDisposable {
 
   /** Runs `borealis console`. */
   async link(...options: readonly string[]): Promise<string> {
-    const { status, output } = await this.home.borealis('console', ...options)
-    assert.equal(status, 0, output)
+    const output = await this.home.succeeds('console', ...options)
     return /^http\S+/m.exec(output)?.[0] ?? assert.fail(output)
   }
 

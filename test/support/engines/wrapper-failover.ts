@@ -31,11 +31,6 @@ interface Seen {
  * @throws AssertionError
  */
 export async function checkWrapper(home: RegionHome, engine: 'postgres' | 'mysql', packages: string): Promise<void> {
-  const succeeds = async (...args: string[]): Promise<string> => {
-    const { status, output } = await home.borealis(...args)
-    assert.equal(status, 0, output)
-    return output
-  }
   const { endpoints, names } = await home.status()
   const nameOf = (type: string): string => endpoints.find((each) => each.type === type)?.dnsName ?? ''
   const before = (await home.writer()).name
@@ -45,7 +40,7 @@ export async function checkWrapper(home: RegionHome, engine: 'postgres' | 'mysql
     host: nameOf('writer'),
     suffix: nameOf('instance').replace(/^[^.]+\./, ''),
     dns: names.dns,
-    password: (await succeeds('cluster', 'password', 'demo')).trim(),
+    password: (await home.succeeds('cluster', 'password', 'demo')).trim(),
     authority: join(home.root, 'authority.crt'),
   }
   const client = endWithUs(
@@ -61,7 +56,7 @@ export async function checkWrapper(home: RegionHome, engine: 'postgres' | 'mysql
   assert.notEqual(seen.readOnly?.id, before)
   assert.deepEqual(seen.readWrite, { id: before, isReader: false })
 
-  await succeeds('failover', 'demo')
+  await home.succeeds('failover', 'demo')
   await until('the client reports the failover', () => seen.error, 150_000)
   assert.equal(seen.error, 'FailoverSuccessError', seen.why ?? 'another error')
   const after = (await home.writer()).name

@@ -1,5 +1,4 @@
 /** Two regions in temporary homes, paired through a relay that delays, cuts and limits. */
-import assert from 'node:assert/strict'
 import { NetworkRelay } from '../faults/network-relay.ts'
 import { RegionHome } from '../region/region-home.ts'
 import { freePort } from '../storage/process-fleet.ts'
@@ -18,11 +17,7 @@ export interface PairedRegionsOptions {
 }
 
 /** Runs a command that must succeed. @returns its output */
-export async function succeeds(home: RegionHome, ...args: readonly string[]): Promise<string> {
-  const { status, output } = await home.borealis(...args)
-  assert.equal(status, 0, `borealis ${args[0]} ${args[1]}: ${output}`)
-  return output
-}
+export const succeeds = (home: RegionHome, ...args: readonly string[]) => home.succeeds(...args)
 
 /** Pairs two running regions. All their connections go through the relay. */
 export async function pairThrough(relay: NetworkRelay, inviting: RegionHome, joining: RegionHome): Promise<void> {

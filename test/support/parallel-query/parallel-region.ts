@@ -1,14 +1,9 @@
-import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { RegionHome } from '../region/region-home.ts'
 import { ProxySubject } from './proxy-subject.ts'
 
-export async function succeeds(home: RegionHome, ...args: readonly string[]): Promise<string> {
-  const { status, output } = await home.borealis(...args)
-  assert.equal(status, 0, `borealis ${args.join(' ')}: ${output}`)
-  return output.trim()
-}
+export const succeeds = async (home: RegionHome, ...args: readonly string[]) => (await home.succeeds(...args)).trim()
 
 /** Connects as the master user. @param address default: the cluster's endpoint */
 export async function connectTo(

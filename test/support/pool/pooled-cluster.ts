@@ -97,9 +97,7 @@ export class PooledCluster {
 
   /** @returns the output */
   async borealis(...args: readonly string[]): Promise<string> {
-    const { status, output } = await this.home.borealis(...args)
-    assert.equal(status, 0, output)
-    return output.trim()
+    return (await this.home.succeeds(...args)).trim()
   }
 
   async endpoint(type: string, name = this.name): Promise<Destination> {

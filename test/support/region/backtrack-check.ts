@@ -56,8 +56,7 @@ export async function checkBacktrack(
   await until('the reader has the earlier data', () => exists('dropped', reader), 60_000)
 
   const startedMs = performance.now()
-  const { status, output } = await home.borealis('backtrack', 'demo', bad.toISOString())
-  assert.equal(status, 0, output)
+  const output = await home.succeeds('backtrack', 'demo', bad.toISOString())
   // The cluster of MySQL's test has an external source.
   assert.match(
     output,

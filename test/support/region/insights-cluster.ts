@@ -1,5 +1,4 @@
 /** A cluster of either engine with Performance Insights, its sessions, and clients for the APIs that show its load. */
-import assert from 'node:assert/strict'
 import { type DimensionKeyDescription, PI } from '@aws-sdk/client-pi'
 import mysql from 'mysql2/promise'
 import { readAccessKey } from '../../../src/cli/client/credentials.ts'
@@ -39,8 +38,7 @@ export class InsightsCluster {
 
   /** @param options for `cluster create` */
   static async create(home: RegionHome, name: string, engine: InsightsCluster['engine'], ...options: string[]) {
-    const { status, output } = await home.borealis('cluster', 'create', name, '--engine', engine, ...options)
-    assert.equal(status, 0, output)
+    await home.succeeds('cluster', 'create', name, '--engine', engine, ...options)
     const { DBInstance } = await home.api((rds) =>
       rds.modifyDBInstance({ DBInstanceIdentifier: `${name}-1`, EnablePerformanceInsights: true }),
     )

@@ -35,9 +35,7 @@ export class MultiMasterCluster {
 
   /** Runs a command of the region. @returns its output */
   async borealis(...args: readonly string[]): Promise<string> {
-    const { status, output } = await this.#home.borealis(...args)
-    assert.equal(status, 0, `borealis ${args.join(' ')}: ${output}`)
-    return output
+    return this.#home.succeeds(...args)
   }
 
   async instances(): Promise<InstanceStatus[]> {

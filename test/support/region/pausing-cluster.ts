@@ -62,8 +62,7 @@ export class PausingCluster {
   /** Creates it with the empty table `app.entries`. */
   static async create(home: RegionHome, name: string, engine: PausingEngine, readers = 0): Promise<PausingCluster> {
     const options = ['--engine', engine, '--min-capacity', '0', '--readers', `${readers}`]
-    const { status, output } = await home.borealis('cluster', 'create', name, ...options)
-    assert.equal(status, 0, output)
+    await home.succeeds('cluster', 'create', name, ...options)
     const { host, port } = await home.writer(name)
     const user = (await home.status()).clusters.find((each) => each.name === name)?.master ?? ''
     const cluster = new PausingCluster(home, name, engine, user, await home.passwordOf(name), { host, port })

@@ -1,5 +1,4 @@
 /** A cluster whose reader is promoted in place, and the steps of that promotion. */
-import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -67,8 +66,7 @@ export class PromotableCluster {
   }
 
   async succeeds(...args: readonly string[]): Promise<void> {
-    const { status, output } = await this.home.borealis(...args)
-    assert.equal(status, 0, output)
+    await this.home.succeeds(...args)
   }
 
   folderOf({ name }: InstanceStatus): string {

@@ -22,8 +22,7 @@ const WAIT_MS = 240_000
 export const PRIVATE = 'private-value'
 
 export async function analyze(home: RegionHome, cluster: string, ...options: string[]): Promise<Recommendation[]> {
-  const { status, output } = await home.borealis('recommendations', cluster, '--analyze', '--all', '--json', ...options)
-  assert.equal(status, 0, output)
+  const output = await home.succeeds('recommendations', cluster, '--analyze', '--all', '--json', ...options)
   assert(!output.includes(PRIVATE), output)
   console.log(
     output

@@ -106,7 +106,8 @@ export class RegionHome implements AsyncDisposable {
     return { ...finished, output: finished.output.replace(INSTALLATION_REPORT, '') }
   }
 
-  async #succeeds(...args: readonly string[]): Promise<string> {
+  /** Runs a command, and asserts its exit status. @returns its output */
+  async succeeds(...args: readonly string[]): Promise<string> {
     const { status, output } = await this.borealis(...args)
     assert.equal(status, 0, `borealis ${args.join(' ')}: ${output}`)
     return output
@@ -118,22 +119,22 @@ export class RegionHome implements AsyncDisposable {
   }
 
   up(): Promise<string> {
-    return this.#succeeds('up', '--detach', ...this.#upArguments)
+    return this.succeeds('up', '--detach', ...this.#upArguments)
   }
 
   down(): Promise<string> {
-    return this.#succeeds('down')
+    return this.succeeds('down')
   }
 
   async deleteCluster(name: string): Promise<void> {
-    await this.#succeeds('cluster', 'delete', name)
+    await this.succeeds('cluster', 'delete', name)
     this.#passwords.delete(name)
   }
 
   /** Replaces a cluster with one of the same name and another engine version. */
   async replaceCluster(name: string, engineVersion: string): Promise<void> {
     await this.deleteCluster(name)
-    await this.#succeeds('cluster', 'create', name, '--engine-version', engineVersion)
+    await this.succeeds('cluster', 'create', name, '--engine-version', engineVersion)
   }
 
   /** Returns the same as `status --json`, without starting a program each time. */
@@ -143,7 +144,7 @@ export class RegionHome implements AsyncDisposable {
 
   /** Returns the master password. It is requested only once, even for concurrent connections. */
   passwordOf(cluster: string): Promise<string> {
-    const known = this.#passwords.get(cluster) ?? this.#succeeds('cluster', 'password', cluster)
+    const known = this.#passwords.get(cluster) ?? this.succeeds('cluster', 'password', cluster)
     this.#passwords.set(cluster, known)
     return known.then((text) => text.trim())
   }

@@ -109,8 +109,7 @@ export async function checkS3(home: RegionHome, run: (statements: string) => Pro
   assert.equal(readFileSync(join(folder, 'out.part_00000'), 'utf8'), '2\n1\n')
 
   const before = await home.writer()
-  const { status, output } = await home.borealis('failover', 'demo')
-  assert.equal(status, 0, output)
+  await home.succeeds('failover', 'demo')
   assert.notEqual((await home.writer()).name, before.name)
   await run(`INSERT INTO shop.numbers VALUES (3); ${save}`)
   assert.equal(readFileSync(join(folder, 'out.part_00000'), 'utf8'), '3\n2\n1\n')

@@ -28,15 +28,9 @@ const MYSQL_OBJECTS = `CREATE DATABASE d; USE d; CREATE TABLE ledger (id int PRI
   CREATE VIEW firsts AS SELECT id FROM ledger WHERE id < 3; CREATE PROCEDURE total() SELECT SUM(id) FROM ledger;
   INSERT INTO ledger VALUES (1), (2), (3)`
 
-async function run(home: RegionHome, ...args: readonly string[]): Promise<string> {
-  const { status, output } = await home.borealis(...args)
-  assert.equal(status, 0, `borealis ${args.join(' ')}: ${output}`)
-  return output
-}
-
 /** Returns the configuration of AWS's clients for the root user of an account. @param account default: the first one */
 export async function clientConfig(home: RegionHome, account?: string) {
-  const text = await run(home, 'credentials', '--format', 'env', ...(account ? ['--account', account] : []))
+  const text = await home.succeeds('credentials', '--format', 'env', ...(account ? ['--account', account] : []))
   const value = (name: string): string => new RegExp(`AWS_${name}='?([^'\\n]+)`).exec(text)?.[1] ?? assert.fail(name)
   return {
     endpoint: `http://${(await home.status()).api}`,
@@ -77,18 +71,18 @@ async function createResources(home: RegionHome): Promise<void> {
   const endpoint = { DBClusterEndpointIdentifier: 'reports', EndpointType: 'ANY' }
   await rds.createDBClusterEndpoint({ DBClusterIdentifier: 'shop', ...endpoint })
 
-  await run(home, 'account', 'create', 'staging')
+  await home.succeeds('account', 'create', 'staging')
   const member = await clientConfig(home, 'staging')
   await new SecretsManager(member).createSecret({ Name: 'app', SecretString: 'Staging-Secret-1' })
   await new RDS(member).createDBCluster({ DBClusterIdentifier: 'staged', ...POSTGRES, ...PASSWORD, Tags })
 }
 
 async function writeData(home: RegionHome): Promise<void> {
-  await run(home, 'mysql', 'my', '-e', MYSQL_OBJECTS)
+  await home.succeeds('mysql', 'my', '-e', MYSQL_OBJECTS)
   const client = await home.connect('shop')
   try {
     for (const statement of POSTGRES_OBJECTS) await client.query(statement)
-    await run(home, 'snapshot', 'create', 'shop', 'shop-1st')
+    await home.succeeds('snapshot', 'create', 'shop', 'shop-1st')
     await client.query("INSERT INTO ledger VALUES (0, 'after the snapshot')")
   } finally {
     await client.end()

@@ -32,8 +32,7 @@ const dblink = ({ run }: SqlUser, options: string): Promise<string> =>
 /** Network isolation would refuse first, but these barriers must also hold in a home that only logs. */
 async function withoutIsolation({ home }: SqlUser): Promise<AsyncDisposable> {
   const setMode = async (mode: string): Promise<void> => {
-    const { status, output } = await home.borealis('network', 'mode', mode)
-    assert.equal(status, 0, output)
+    await home.succeeds('network', 'mode', mode)
   }
   await setMode('log')
   return { [Symbol.asyncDispose]: () => setMode('enforce') }
