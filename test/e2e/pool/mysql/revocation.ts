@@ -59,7 +59,9 @@ async function runScript(servers: Servers, route: Route, hasSecret: boolean, see
         )
         if (error === undefined) assert.notEqual(state, 'revoked', history)
         else {
-          assert.ok(state === 'revoked' || (state === 'outdated' && error.errno === 1045), `${history}: ${error}`)
+          // After a reset, mysql2 first queries the character set, and replaces that query's error with its own.
+          const isDenied = error.errno === 1045 || (step === 'reset' && error.code === 'CLIENT_CHARSET_UNKNOWN')
+          assert.ok(state === 'revoked' || (state === 'outdated' && isDenied), `${history}: ${error}`)
           await assert.rejects(scalar(client, 'SELECT 1'), history)
           sessions.delete(session)
         }
