@@ -144,7 +144,8 @@ describe('imports of MySQL servers', { skip: await mysqlProblem() }, () => {
       CREATE VIEW blog.recent AS SELECT * FROM blog.posts; CREATE USER blog IDENTIFIED BY 'secret'; GRANT ALL ON blog.* TO blog;
       CREATE DATABASE old; USE old; CREATE TABLE void (id INT) ENGINE=BLACKHOLE; CREATE PROCEDURE ranks() SELECT 1 AS rank;
       CREATE TABLE pairs (a INT, b INT AUTO_INCREMENT, PRIMARY KEY (a, b)) ENGINE=MyISAM;
-      CREATE TABLE blog.places SELECT ST_GeomFromText('POINT(1 2)', 39) AS odd, ST_GeomFromText('POINT(1 2)', 4326) AS known;
+      CREATE TABLE blog.places (odd POINT, known POINT);
+      INSERT INTO blog.places SELECT ST_GeomFromText('POINT(1 2)', 39), ST_GeomFromText('POINT(1 2)', 4326);
       CREATE TABLE blog.gone (id INT); CREATE VIEW blog.stale AS SELECT * FROM blog.gone; DROP TABLE blog.gone`)
     const inspect = (change: Partial<SourceServer>, follows = true) =>
       importer.inspect({ ...source.server, ...change }, { ...INSPECTION, version: '8.4', follows })
