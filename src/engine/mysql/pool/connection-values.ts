@@ -12,7 +12,7 @@ import { effectsOfText, type SqlText } from './program-uses.ts'
 import type { Request } from './request.ts'
 import type { MysqlConnection } from './server-connection.ts'
 import type { SessionState } from './session-state.ts'
-import { COUNTERS_PIN, haveSameCipher, type TlsStatus, tlsStatusOf } from './session-status.ts'
+import { COUNTERS_PIN, type TlsStatus, tlsStatusOf } from './session-status.ts'
 import { firesCascadeTriggers } from './state-tracking.ts'
 import type { Statement } from './statement-effects.ts'
 import { standInFor } from './substitutions.ts'
@@ -114,7 +114,11 @@ export function admitStatusReads(
   server: MysqlConnection,
   ofClient: TlsStatus,
 ): void {
-  if (statements.some(({ status }) => status?.evaluatesTls) && !haveSameCipher(ofClient, tlsStatusOf(server.socket)))
+  const differs = (name: string): boolean => ofClient.get(name) !== tlsStatusOf(server.socket).get(name)
+  // The relay replaces the cipher in a plain result. It usually differs, as MySQL and Node prefer other key sizes.
+  const isWrong = ({ status }: Statement) =>
+    status?.evaluatesTls && (differs('Ssl_version') || (!status.isPlain && differs('Ssl_cipher')))
+  if (statements.some(isWrong))
     throw clientError(
       'Unsupported',
       "The statement would see the TLS of the proxy's own connection, which differs from this session's: use SHOW STATUS LIKE",

@@ -34,7 +34,7 @@ import { substitutionsOf } from './replay.ts'
 import { encodeRequest, type Request } from './request.ts'
 import type { MysqlConnection, Tenancy } from './server-connection.ts'
 import { preparedBytes, type SessionState } from './session-state.ts'
-import { type TlsStatus, withTlsStatus } from './session-status.ts'
+import { type TlsStatus, tlsStatusOf, withTlsStatus } from './session-status.ts'
 import { CommandTracker, isTracked } from './state-tracking.ts'
 import { StreamedText } from './streamed-text.ts'
 import { originalColumnName } from './substitutions.ts'
@@ -164,6 +164,7 @@ export class Relay implements PacketObserver {
   /** Consumes only whole packets. */
   #replaceTlsRows(bytes: Buffer, start: number, end: number, status: TlsStatus): number {
     const { exchange } = this.server
+    const ofServer = tlsStatusOf(this.server.socket)
     let at = start
     while (end - at >= HEADER_BYTES && !exchange.responses.isComplete) {
       const [next, rows] = [at + HEADER_BYTES + payloadBytes(bytes, at), this.#rows]
@@ -171,7 +172,8 @@ export class Relay implements PacketObserver {
       exchange.fromServer(bytes, at, next, this)
       const isStatusRow = this.#rows > rows && (this.tracker.statement.status !== undefined || this.#hasCursor)
       const row =
-        isStatusRow && withTlsStatus(payloadOf(bytes.subarray(at, next)), this.request.type !== COMMAND.query, status)
+        isStatusRow &&
+        withTlsStatus(payloadOf(bytes.subarray(at, next)), this.request.type !== COMMAND.query, status, ofServer)
       if (row) {
         this.#pass(bytes, at, next)
         this.#client.write(packet(sequenceOf(bytes, at), row))

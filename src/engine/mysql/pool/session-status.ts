@@ -12,6 +12,8 @@ export interface StatusRead {
   readonly namesLastQuery: boolean
   /** Whether the server evaluates TLS values, so that replacing rows is not enough. */
   readonly evaluatesTls: boolean
+  /** Whether it only selects the values of some names, with or without these names. */
+  readonly isPlain: boolean
 }
 
 /** The prefixes of the counters with session scope. */
@@ -20,6 +22,7 @@ const COUNTERS =
   secondary_engine_ select_ slow_queries sort_ table_open_cache_`.split(/\s+/)
 /** The tokens of a filter that only lists names or patterns. */
 const LISTS_NAMES = /^(?:WHERE|`?VARIABLE_NAME`?|LIKE|IN|OR|[=(),])$/i
+const PLAIN_SELECT = /^SELECT (?:`?VARIABLE_NAME`? , )?`?VARIABLE_VALUE`? (?:AS \S+ )?FROM\b[^(]*$/i
 
 function mayMatchCounter({ source }: Token): boolean {
   const [start = ''] = source.slice(1, -1).toLowerCase().replaceAll('\\', '').split('%')
@@ -40,6 +43,14 @@ export function findStatusRead(tokens: readonly Token[], head: string): StatusRe
     hasCounters: !isList || filter.some((token) => token.kind === 'text' && mayMatchCounter(token)),
     namesLastQuery: has(/last\\?_query/i),
     evaluatesTls: has(/ssl|tls/i) && has(/^(?:\w*\.|`)?(?:variable_)?value`?$/i),
+    isPlain:
+      isList &&
+      PLAIN_SELECT.test(
+        tokens
+          .slice(0, at)
+          .map(({ source }) => source)
+          .join(' '),
+      ),
   }
 }
 
@@ -61,15 +72,19 @@ export function tlsStatusOf(socket: Socket): TlsStatus {
   ])
 }
 
-export const haveSameCipher = (a: TlsStatus, b: TlsStatus): boolean =>
-  ['Ssl_cipher', 'Ssl_version'].every((name) => a.get(name) === b.get(name))
-
-/** Returns a row with the client's value, or undefined unless it consists of a TLS variable's name and value. */
-export function withTlsStatus(row: Buffer, isBinary: boolean, status: TlsStatus): Buffer | undefined {
+/** Returns a row with the client's value, or undefined unless it consists of a TLS variable's name and value, or of the cipher alone. */
+export function withTlsStatus(
+  row: Buffer,
+  isBinary: boolean,
+  status: TlsStatus,
+  ofServer: TlsStatus,
+): Buffer | undefined {
   // A binary row begins with a header and a NULL bitmap.
-  const nameAt = isBinary ? 2 : 0
-  const valueAt = nameAt + 1 + (row[nameAt] ?? 0)
-  const value = valueAt < row.length ? status.get(row.toString('latin1', nameAt + 1, valueAt)) : undefined
+  const firstAt = isBinary ? 2 : 0
+  const secondAt = firstAt + 1 + (row[firstAt] ?? 0)
+  const first = row.toString('latin1', firstAt + 1, secondAt)
+  const [name, valueAt] = first === ofServer.get('Ssl_cipher') ? ['Ssl_cipher', firstAt] : [first, secondAt]
+  const value = valueAt < row.length ? status.get(name) : undefined
   if (value === undefined || stringEnd(row, valueAt) !== row.length) return undefined
   return Buffer.concat([row.subarray(0, valueAt), encodeString(value)])
 }
