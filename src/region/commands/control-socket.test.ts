@@ -4,10 +4,11 @@ import { existsSync, mkdtempSync, rmSync, statSync } from 'node:fs'
 import { createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Duplex } from 'node:stream'
 import { after, describe, it } from 'node:test'
 import { createHome, homeAt } from '../../host/home/home.ts'
 import { connectLocally } from '../../ipc/local-stream.ts'
-import { ask, type Handlers, NotRunning, serveCommands } from './control-socket.ts'
+import { ask, askOver, type Handlers, NotRunning, serveCommands } from './control-socket.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'borealis-commands-'))
 const home = homeAt(root)
@@ -28,6 +29,16 @@ async function close(server: Server): Promise<void> {
 }
 
 describe('commands to the region', () => {
+  it('fail if this side gives the connection up, as after a takeover', { timeout: 10_000 }, async () => {
+    for (const isEarly of [false, true]) {
+      const stream = new Duplex({ read() {}, write() {} })
+      if (isEarly) await once(stream.destroy(), 'close')
+      const response = askOver(stream, 'ready', {}, assert.fail, 'it was lost')
+      stream.destroy()
+      await assert.rejects(response, /it was lost/)
+    }
+  })
+
   it('are answered, after messages for the user', async () => {
     await assert.rejects(ask(home, 'ready', {}), NotRunning)
     const server = await serveCommands(home, handlers)

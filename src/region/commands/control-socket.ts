@@ -6,7 +6,7 @@
 import { rmSync } from 'node:fs'
 import type { Server, Socket } from 'node:net'
 import { createInterface } from 'node:readline'
-import type { Duplex } from 'node:stream'
+import { type Duplex, finished } from 'node:stream'
 import type { MetricsAccess } from '../../api/metrics-access.ts'
 import type { KeyImport, KeyOwner, RootKeySummary } from '../../control/accounts/imported-keys.ts'
 import type { NewBranch } from '../../control/branches.ts'
@@ -284,8 +284,11 @@ export async function askOver<C extends Command>(
 ): Promise<Commands[C]['result']> {
   socket.on('error', () => {})
   socket.write(`${JSON.stringify({ command, ...argument })}\n`)
+  const lines = createInterface({ input: socket })
+  // readline would wait for ever on a stream that was destroyed without an error.
+  finished(socket, { writable: false }, () => lines.close())
   try {
-    for await (const line of createInterface({ input: socket })) {
+    for await (const line of lines) {
       const message = JSON.parse(line) as { say?: string; error?: string; result?: Commands[C]['result'] }
       if (message.say !== undefined) say(message.say)
       else if (message.error === `${UNKNOWN_COMMAND} ${command}`)
