@@ -52,7 +52,7 @@ class System<T extends Topology, R extends object> implements AsyncDisposable {
     )
     const subtests = [...this.#workloads].map(([name, workload]) =>
       test.test(name, async (subtest) => {
-        await shared.run(name, (inject) => workload.across(inject, subtest))
+        await shared.run(name, (inject) => workload.across(inject, subtest, fault.name))
         failed.delete(name)
       }),
     )

@@ -26,9 +26,9 @@ export interface RunningWorkload<R> {
   readonly checks?: Readonly<Record<string, () => Promise<unknown>>>
   /**
    * Checks a guarantee across one fault. `inject` resolves when all workloads have called it, and the fault has begun. Its `heal`
-   * resolves when all have called that too, and the topology has recovered.
+   * resolves when all have called that too, and the topology has recovered. `fault` is its name.
    */
-  across(inject: () => Promise<Injected<R>>, test: TestContext): Promise<unknown>
+  across(inject: () => Promise<Injected<R>>, test: TestContext, fault: string): Promise<unknown>
   /** Runs the last checks, which may damage the topology. */
   finish?(): Promise<unknown>
   /** Returns what clients have done, which is saved as JSON after a failure. */

@@ -9,6 +9,7 @@ import { S3_CREDENTIALS, S3_REGION, S3Server } from '../../support/fakes/s3-serv
 import { pause, until } from '../../support/harness/waiting.ts'
 import { type RegionHost, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
 import { apiOf, offer } from '../../support/hosts/outside-machine.ts'
+import { powerLoss } from '../faults/hosts.ts'
 import type { HostsWorkload } from '../topologies/three-hosts.ts'
 
 /** The clusters in a manager's database, with the hidden ones. */
@@ -40,7 +41,6 @@ export const backups: HostsWorkload = async (topology, resources) => {
   }
   const configure = (host: RegionHost, changes = {}) => Object.assign(host.home.environment, settings, changes)
   topology.setEnvironment(settings)
-  let faults = 0
   return {
     async start() {
       const token = await first.borealis('host', 'invite', '--address', first.machine.address)
@@ -75,9 +75,9 @@ export const backups: HostsWorkload = async (topology, resources) => {
         await first.statusWhen('a host may be lost', ({ hostLossWarning }) => hostLossWarning === null)
       },
     },
-    async across(inject) {
-      // The verification runs on the active manager's host, which the first fault must take.
-      if (faults++ > 0) return void (await inject())
+    async across(inject, _, fault) {
+      // The verification runs on the active manager's host, which is the first one.
+      if (fault !== powerLoss('active manager').name) return void (await inject())
       const lost = assert.rejects(second.borealis('backup', 'verify', 'demo'), /the active manager was lost/)
       const instances = join(first.home.root, 'instances')
       const copy = await until(

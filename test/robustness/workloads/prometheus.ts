@@ -9,6 +9,7 @@ import { PANEL_QUERIES, USED_METRICS } from '../../support/region/monitoring-fil
 import { type Prometheus, startPrometheus } from '../../support/region/prometheus.ts'
 import { unpackBundle } from '../../support/region/support-bundle.ts'
 import { freePort } from '../../support/storage/process-fleet.ts'
+import { etcdOutage } from '../faults/hosts.ts'
 import type { HostsWorkload } from '../topologies/three-hosts.ts'
 
 const ROW = 'Qx7canaryrow'
@@ -142,16 +143,14 @@ export const prometheusAlerts: HostsWorkload = ({ region, hosts }, resources) =>
         }
       },
     },
-    async across(inject) {
-      const { lost, heal } = await inject()
-      if (lost === undefined) return checkWithoutManager()
-      await checkLostHost()
-      await heal()
-      // With a second account, scrapes need a key, also during the next fault.
+    async across(inject, _, fault) {
+      if (fault !== etcdOutage.name) return inject().then(checkLostHost)
+      // With a second account, scrapes need a key.
       const accessFile = join(host(3).home.root, 'region/peers/metrics-access.json')
       await host(2).borealis('account', 'create', 'shop')
       assert.equal((await scrape(host(3))).status, 401)
       await until('the host has the rule', () => !readFileSync(accessFile, 'utf8').includes('null'), 30_000)
+      await inject().then(checkWithoutManager)
     },
   }
 }

@@ -10,6 +10,7 @@ import { PackageClient } from '../../../src/engine/packages/package-client.ts'
 import { HOST_REPOSITORIES } from '../../../src/engine/packages/package-source.ts'
 import { installProblem } from '../engines/install-problem.ts'
 import { engineHome } from '../engines/postgres-instance.ts'
+import { endWithUs } from '../harness/child-processes.ts'
 import { until } from '../harness/waiting.ts'
 import { PROMETHEUS_FOLDER, readPrometheusFile } from './monitoring-files.ts'
 
@@ -55,7 +56,7 @@ export async function startPrometheus(folder: string, targets: readonly string[]
     cwd: folder,
     stdio: ['ignore', 'ignore', 'inherit'],
   })
-  const exited = once(server, 'exit')
+  const exited = once(endWithUs(server), 'exit')
   const prometheus: Prometheus = {
     async query(query) {
       const response = await fetch(`http://127.0.0.1:${port}/api/v1/query?${new URLSearchParams({ query })}`)
