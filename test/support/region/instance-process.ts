@@ -8,7 +8,6 @@ import { once } from 'node:events'
 import { mkdirSync, readFileSync } from 'node:fs'
 import { createConnection, type Socket } from 'node:net'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import pg from 'pg'
 import { generatePassword } from '../../../src/engine/logins/generated-password.ts'
 import { clearMounts } from '../../../src/fuse/real-mount.ts'
@@ -20,6 +19,7 @@ import {
   writeSettings,
 } from '../../../src/instance/messages/settings-file.ts'
 import { mountPath, runFolder, temporaryFolder } from '../../../src/instance/resources/instance-folder.ts'
+import { onLines } from '../../../src/ipc/lines.ts'
 import { issueClient, issueServer, replicationName } from '../../../src/system/crypto/certificates.ts'
 import { authority, connectAsSuperuser, engineHome, MASTER } from '../engines/postgres-instance.ts'
 import { endWithUs } from '../harness/child-processes.ts'
@@ -111,7 +111,7 @@ export class InstanceProcess {
       )
       socket.on('error', () => {})
       if (!isConnected) continue
-      createInterface({ input: socket }).on('line', (line) => {
+      onLines(socket, Number.POSITIVE_INFINITY, (line) => {
         this.report = readReport(JSON.parse(line))
         this.reports++
       })
