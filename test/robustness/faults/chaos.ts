@@ -159,11 +159,13 @@ export const chaos = (defaultMs: number): Fault<OneCluster, ChaosRecord> => ({
         if (performance.now() > endMs && strikes.length >= EVENTS_MIN) elapsed.resolve()
       }
     }
-    const ended = repeat().finally(() => Promise.all(strikes))
+    const ended = repeat()
     ended.catch(elapsed.reject)
-    const heal = () => {
+    const heal = async () => {
       isHealed = true
-      return ended
+      await Promise.allSettled([ended])
+      await Promise.all(strikes)
+      await ended
     }
     return { elapsed: elapsed.promise, calms, heal }
   },

@@ -37,20 +37,14 @@ export function findStatusRead(tokens: readonly Token[], head: string): StatusRe
   const subject = isShow ? /^STATUS$/ : /^(?:\w*\.|`)?session_status`?$/i
   const at = tokens.findIndex(({ source }) => subject.test(source))
   if (at < 0) return undefined
+  const beginning = tokens.slice(0, at).map(({ source }) => source)
   const filter = tokens.slice(at + 1)
   const isList = filter.length > 0 && filter.every(({ kind, source }) => kind === 'text' || LISTS_NAMES.test(source))
   return {
     hasCounters: !isList || filter.some((token) => token.kind === 'text' && mayMatchCounter(token)),
     namesLastQuery: has(/last\\?_query/i),
     evaluatesTls: has(/ssl|tls/i) && has(/^(?:\w*\.|`)?(?:variable_)?value`?$/i),
-    isPlain:
-      isList &&
-      PLAIN_SELECT.test(
-        tokens
-          .slice(0, at)
-          .map(({ source }) => source)
-          .join(' '),
-      ),
+    isPlain: isList && PLAIN_SELECT.test(beginning.join(' ')),
   }
 }
 
