@@ -77,7 +77,8 @@ const matching = (paths: readonly string[], { parts }: Run): string[] =>
 /** Whether all seeds or mutants run. A sample is enough if nothing below these paths has changed. */
 function runsInFull(sources: readonly string[], { tests, isRelease, changes }: Run): boolean {
   if (tests !== 'all') return false
-  const counts = (path: string) => !path.endsWith('.md') && sources.some((source) => path.startsWith(source))
+  const counts = (path: string) =>
+    /\.(?:md|test\.ts)$/.test(path) ? sources.includes(path) : sources.some((source) => path.startsWith(source))
   if (isRelease || changes.paths === undefined || changes.paths.some(counts)) return true
   console.log('only a sample, as none of their sources has changed')
   return false
@@ -135,7 +136,7 @@ const mutants: Stage = {
   run: async (run) => {
     const jobs = matching([MUTANTS], run).map((path) => ({ paths: [path], isAlone: true, isRequired: true }))
     const { BOREALIS_TEST_ALL = '' } = process.env
-    process.env.BOREALIS_TEST_ALL = runsInFull([...SIMULATED, ...MUTATED], run) ? '1' : ''
+    process.env.BOREALIS_TEST_ALL = runsInFull([MUTANTS, ...SIMULATED, ...MUTATED], run) ? '1' : ''
     try {
       const limitsOf = () => ({ testMs: 10 * MINUTE_MS, processMs: 45 * MINUTE_MS })
       return await runJobs(jobs, { ...optionsOf(run), limitsOf })
