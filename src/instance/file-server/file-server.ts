@@ -20,7 +20,7 @@ import { RealFile } from '../../storage/disk/real-file.ts'
 import { BlockCipher } from '../../system/crypto/block-cipher.ts'
 import { saveCompiledCode } from '../../system/process/compile-cache.ts'
 import { messageOf } from '../../system/user-error.ts'
-import { openRegistry } from '../../volume/registry/real-registry.ts'
+import { openRegistry, preloadEtcd } from '../../volume/registry/real-registry.ts'
 import { openFleet } from '../../volume/tcp-fleet.ts'
 import { engineOwners, ourAccount } from '../files/engine-owners.ts'
 import {
@@ -111,6 +111,7 @@ export class FileServer {
   #renewals: LeaseRenewals | undefined
   /** The folder of the nodes' sockets. */
   #sockets: string | undefined
+  #hasPreloadedEtcd = false
   #watch: StorageWatch | undefined
   #storage: StorageState = 'ok'
   #timer: NodeJS.Timeout | undefined
@@ -280,6 +281,16 @@ export class FileServer {
     if (settings.hasLease) this.#renewals.prepare()
   }
 
+  /**
+   * When hosts join, a writer must read its new membership from etcd within one lease, and its renewal thread cannot do that.
+   * So it loads the code at the region's conversion, while it has no lease yet.
+   */
+  #prepareForHosts(): void {
+    if (this.#hasPreloadedEtcd || !this.#opening?.volume.fleet.dependencies.registry.spansHosts) return
+    this.#hasPreloadedEtcd = true
+    preloadEtcd().catch((error: unknown) => this.#onError('loading the client of etcd', error))
+  }
+
   /** Resolves when the instance has a lease, or needs none. */
   async #setLease(hasLease: boolean): Promise<void> {
     if (!hasLease) this.#renewals?.stop()
@@ -372,6 +383,7 @@ export class FileServer {
     if (isDue) this.#vdl = vdl
     this.#storage = storage
     if (isDue) this.#report()
+    if (isDue) this.#prepareForHosts()
     const cacheBytes = this.#memory?.update(process.memoryUsage.rss(), now)
     if (cacheBytes !== undefined) this.#served?.limitCache(cacheBytes)
   }

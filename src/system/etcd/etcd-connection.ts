@@ -2,11 +2,14 @@
  * Sends requests to the JSON gateway of etcd. Any member will do: a request goes to the one that answered
  * last, and to the next one when that is silent or has no leader.
  */
-import { Agent, type ClientRequest, request } from 'node:http'
+import type { Agent, ClientRequest } from 'node:http'
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https'
 import type { Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import { CodedError } from '../coded-error.ts'
+
+/** An import evaluates all exports, and `WebSocket` loads undici: 0.1 s and 5 MB in every process of a host. */
+const http = process.getBuiltinModule('node:http')
 
 export type EtcdErrorCode =
   /** No member answered in time. The request may have taken effect. */
@@ -258,7 +261,7 @@ export class EtcdConnection {
     const options = { method, agent, headers }
     return agent instanceof TlsAgent
       ? tlsRequest(`${endpoint}/${path}`, options)
-      : request(`http://localhost/${path}`, options)
+      : http.request(`http://localhost/${path}`, options)
   }
 
   #agentFor(endpoint: string): Agent {
@@ -280,7 +283,7 @@ export class EtcdConnection {
 function tunnelAgent(connect: () => Promise<Socket>): Agent {
   const createConnection = (_: unknown, done: (error: Error | null, socket?: Socket) => void): void =>
     void connect().then((socket) => done(null, socket), done)
-  return Object.assign(new Agent(POOL), { createConnection })
+  return Object.assign(new http.Agent(POOL), { createConnection })
 }
 
 const closed = (): EtcdError => new EtcdError('Closed', 'the connection to etcd is closed')

@@ -25,12 +25,15 @@ interface InEtcd {
   readonly registry: Registry
 }
 
-async function connect(path: string): Promise<InEtcd> {
-  const [{ etcdAccessFrom }, { EtcdClient }, { EtcdRegistry }] = await Promise.all([
+export const loadEtcdModules = () =>
+  Promise.all([
     import('../../system/etcd/etcd-access-file.ts'),
     import('../../system/etcd/etcd-client.ts'),
     import('./real-etcd-registry.ts'),
   ])
+
+async function connect(path: string): Promise<InEtcd> {
+  const [{ etcdAccessFrom }, { EtcdClient }, { EtcdRegistry }] = await loadEtcdModules()
   const client = new EtcdClient(etcdAccessFrom(etcdAccessBeside(path)))
   return { client, registry: new EtcdRegistry(client) }
 }

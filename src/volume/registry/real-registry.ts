@@ -31,6 +31,12 @@ async function openFile(path: string): Promise<Registry> {
   return RegistryFile.open(path)
 }
 
+/** Loads the code for etcd ahead of the first request. On a busy machine, that blocks the thread for seconds. */
+export async function preloadEtcd(): Promise<void> {
+  const { loadEtcdModules } = await import('./real-registry-file.ts')
+  await loadEtcdModules()
+}
+
 /** @throws VolumeError `BadRequest` for an invalid address, and those of `SqliteRegistry.open` */
 export async function openRegistry(address: string): Promise<Registry> {
   if (address.startsWith('/')) return openFile(address)
