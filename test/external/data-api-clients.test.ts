@@ -19,6 +19,7 @@ import { DataApiCluster, type EngineName } from '../support/api/data-api.ts'
 import { runProgram } from '../support/filesystem/fuse-mounts.ts'
 import { until } from '../support/harness/waiting.ts'
 import { RegionHome } from '../support/region/region-home.ts'
+import { sourcesOption } from './sources.ts'
 
 const PYTHON = process.env.PYTHON ?? 'python3'
 const INSTALL_MS_MAX = 900_000
@@ -150,8 +151,10 @@ async function useProxy(home: RegionHome, { name }: DataApiCluster): Promise<voi
 }
 
 const text = { type: 'string' } as const
-const { values } = parseArgs({ options: { sources: text, only: text, work: text, proxy: { type: 'boolean' } } })
-const { sources: clones = '' } = values
+const { values } = parseArgs({
+  options: { sources: sourcesOption('data-api'), only: text, work: text, proxy: { type: 'boolean' } },
+})
+const { sources: clones } = values
 const chosen = (values.only?.split(',') ?? Object.keys(SUITES)).map((name) => {
   const suite = SUITES[name]
   if (suite === undefined) throw new Error(`unknown suite ${name}: must be one of ${Object.keys(SUITES).join(', ')}`)

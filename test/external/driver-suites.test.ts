@@ -9,12 +9,14 @@
  */
 import assert from 'node:assert/strict'
 import { globSync } from 'node:fs'
+import { networkInterfaces } from 'node:os'
 import { it } from 'node:test'
 import { parseArgs } from 'node:util'
 import { runProgram } from '../support/filesystem/fuse-mounts.ts'
 import { createPaths, type Login, type Path, POOLED_PATHS } from '../support/pool/cluster-paths.ts'
 import { POOLED_ENGINES, type PooledEngine } from '../support/pool/pooled-cluster.ts'
 import { RegionHome } from '../support/region/region-home.ts'
+import { sourcesOption } from './sources.ts'
 
 interface Driver {
   readonly files: string[]
@@ -64,12 +66,17 @@ const DRIVERS: Record<PooledEngine, Driver> = {
 }
 
 const TEXT = { type: 'string' } as const
-const { values } = parseArgs({ options: { postgres: TEXT, mysql: TEXT, only: TEXT, paths: TEXT } })
+const { values } = parseArgs({
+  options: { postgres: sourcesOption('node-postgres'), mysql: sourcesOption('node-mysql2'), only: TEXT, paths: TEXT },
+})
 const paths = POOLED_PATHS.filter((path) => values.paths?.includes(path) ?? true)
+/** Some of the drivers' tests connect to made-up hosts. */
+const isOffline = `${Object.keys(networkInterfaces())}` === 'lo'
 
 for (const engine of POOLED_ENGINES) {
-  const cwd = values[engine] ?? ''
-  it(`the driver's tests pass through the pool: ${engine}`, { skip: cwd === '' && `needs --${engine}` }, async () => {
+  const cwd = values[engine]
+  const skip = (cwd === '' || !isOffline) && `needs --${engine}, and a network namespace with only a loopback interface`
+  it(`the driver's tests pass through the pool: ${engine}`, { skip }, async () => {
     const { files, command, environment, differences } = DRIVERS[engine]
     await using home = await RegionHome.make(['--no-demo', '--copies', '1'])
     await home.up()

@@ -18,6 +18,7 @@ import { it } from 'node:test'
 import { parseArgs } from 'node:util'
 import { CREDENTIALS, DsqlEndpoints, REGION } from '../support/dsql/dsql-endpoints.ts'
 import { runProgram } from '../support/filesystem/fuse-mounts.ts'
+import { sourcesOption } from './sources.ts'
 
 const PYTHON = process.env.PYTHON ?? 'python3'
 const INSTALL_MS_MAX = 900_000
@@ -184,8 +185,8 @@ async function runSuite(name: string, sources: string, work: string): Promise<bo
 }
 
 const text = { type: 'string' } as const
-const { values } = parseArgs({ options: { sources: text, only: text, work: text } })
-const { sources: clones = '' } = values
+const { values } = parseArgs({ options: { sources: sourcesOption('dsql'), only: text, work: text } })
+const { sources: clones } = values
 const chosen = values.only?.split(',') ?? Object.keys(SUITES)
 for (const name of chosen)
   if (!Object.hasOwn(SUITES, name))

@@ -15,13 +15,14 @@ import { MYSQL_IMPORTER } from '../../src/engine/mysql/migration/copy/importer.t
 import { MysqlInstance } from '../support/engines/mysql-instance.ts'
 import { MysqlSource } from '../support/engines/mysql-source.ts'
 import { differencesOf, loadDump, stepContext } from '../support/engines/mysql-steps.ts'
+import { sourcesOption } from './sources.ts'
 
 const SCRIPTS = ['sakila-schema.sql', 'sakila-data.sql', 'Chinook_MySql.sql']
 const QUERY = `SELECT CONCAT_WS(' ', (SELECT SUM(total_sales) FROM sakila.sales_by_store), sakila.inventory_in_stock(1),
   (SELECT COUNT(*) FROM sakila.film_text WHERE MATCH (title, description) AGAINST ('shark')),
   (SELECT SUM(CRC32(Name)) FROM Chinook.Track)) AS result`
 
-const { samples = '' } = parseArgs({ options: { samples: { type: 'string' } } }).values
+const { samples } = parseArgs({ options: { samples: sourcesOption('mysql-samples') } }).values
 
 it('imports Sakila and Chinook', { skip: !samples && 'needs --samples' }, async () => {
   const paths = SCRIPTS.map((name) => join(samples, name))

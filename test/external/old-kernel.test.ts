@@ -19,6 +19,7 @@ import { parseArgs } from 'node:util'
 import { enginesFolder } from '../../src/engine/installation/engines-folder.ts'
 import { ensureTemplate } from '../../src/engine/postgres/installation/template.ts'
 import { engineHome, installed } from '../support/engines/postgres-instance.ts'
+import { sourcesOption } from './sources.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const MODULES = ['virtio_pci', 'virtio_blk', 'squashfs', 'overlay', 'fuse']
@@ -27,12 +28,12 @@ const MIB = 1 << 20
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    kernel: { type: 'string' },
+    kernel: sourcesOption('kernel'),
     'memory-mib': { type: 'string', default: '4000' },
     minutes: { type: 'string', default: '60' },
   },
 })
-const unpacked = values.kernel ?? ''
+const unpacked = values.kernel
 
 const DEFAULT_COMMAND = `
 set -e

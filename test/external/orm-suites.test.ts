@@ -20,6 +20,7 @@ import { leaveDatabasesAsTheyAre, letEverybodyIn } from '../support/engines/regr
 import { runProgram } from '../support/filesystem/fuse-mounts.ts'
 import { createPaths, PATHS } from '../support/pool/cluster-paths.ts'
 import { RegionHome } from '../support/region/region-home.ts'
+import { sourcesOption } from './sources.ts'
 
 interface Server {
   /** An address, or the folder of a socket. */
@@ -175,9 +176,9 @@ async function prepare(suite: Suite, connect: (database: string) => Promise<pg.C
 
 const { values } = parseArgs({
   options: {
-    django: { type: 'string' },
-    sqlalchemy: { type: 'string' },
-    sequelize: { type: 'string' },
+    django: sourcesOption('django'),
+    sqlalchemy: sourcesOption('sqlalchemy'),
+    sequelize: sourcesOption('sequelize'),
     version: { type: 'string' },
     only: { type: 'string' },
     path: { type: 'string', default: 'direct' },
@@ -186,7 +187,7 @@ const { values } = parseArgs({
 const path = PATHS.find((each) => each === values.path) ?? assert.fail(`--path must be one of ${PATHS.join(', ')}`)
 const chosen = Object.entries(SUITES).flatMap(([name, suite]) => {
   const folder = values[name as 'django' | 'sqlalchemy' | 'sequelize']
-  return folder === undefined ? [] : [{ name, suite, folder }]
+  return folder === '' ? [] : [{ name, suite, folder }]
 })
 const skip = chosen.length === 0 && 'needs --django, --sqlalchemy or --sequelize'
 

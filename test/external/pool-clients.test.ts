@@ -16,6 +16,7 @@ import { runProgram } from '../support/filesystem/fuse-mounts.ts'
 import { createPaths, POOLED_PATHS } from '../support/pool/cluster-paths.ts'
 import { POOLED_ENGINES } from '../support/pool/pooled-cluster.ts'
 import { RegionHome } from '../support/region/region-home.ts'
+import { sourcesOption } from './sources.ts'
 
 const PYTHON = process.env.PYTHON ?? '/usr/bin/python3'
 const JDBC_DRIVERS = '/usr/share/java/postgresql.jar:/usr/share/java/mariadb-java-client.jar'
@@ -32,7 +33,7 @@ const CLIENTS: Readonly<Record<string, readonly string[]>> = {
   Prisma: [process.execPath, 'prisma-client.mjs'],
 }
 
-const { values } = parseArgs({ options: { modules: { type: 'string', default: '' }, only: { type: 'string' } } })
+const { values } = parseArgs({ options: { modules: sourcesOption('pool-clients'), only: { type: 'string' } } })
 const cwd = values.modules
 
 for (const engine of POOLED_ENGINES.filter((each) => each === (values.only ?? each)))

@@ -16,8 +16,9 @@ import { parseArgs } from 'node:util'
 import { POSTGRES_IMPORTER } from '../../src/engine/postgres/migration/copy/importer.ts'
 import { PostgresSource } from '../support/migration/postgres-source.ts'
 import { INSPECTION, PostgresTarget, textsOf } from '../support/migration/postgres-target.ts'
+import { sourcesOption } from './sources.ts'
 
-const { values } = parseArgs({ options: { pagila: { type: 'string' }, chinook: { type: 'string' } } })
+const { values } = parseArgs({ options: { pagila: sourcesOption('pagila'), chinook: sourcesOption('chinook') } })
 
 const SAMPLES = [
   {
@@ -37,10 +38,10 @@ const SAMPLES = [
 ] as const
 
 for (const { name, files, database, table, rows } of SAMPLES)
-  it(`imports ${name}`, { skip: values[name] === undefined && `needs --${name}` }, async () => {
+  it(`imports ${name}`, { skip: values[name] === '' && `needs --${name}` }, async () => {
     await using source = await PostgresSource.start()
     const path = join(source.folder, 'sample.sql')
-    await writeFile(path, execFileSync('git', ['-C', values[name]!, 'show', ...files], { maxBuffer: 2 ** 26 }))
+    await writeFile(path, execFileSync('git', ['-C', values[name], 'show', ...files], { maxBuffer: 2 ** 26 }))
     await source.run('psql', '--quiet', '--set=ON_ERROR_STOP=1', '--file', path)
     for (const isLive of [false, true]) {
       const inspection = isLive

@@ -18,8 +18,9 @@ import { ProviderRegions, Terraform, terraformProblem } from '../support/api/ter
 import { until } from '../support/harness/waiting.ts'
 import { proxyUrl, queryUrl } from '../support/pool/proxy-urls.ts'
 import type { RegionHome } from '../support/region/region-home.ts'
+import { sourcesOption } from './sources.ts'
 
-const { values } = parseArgs({ options: { sources: { type: 'string' }, only: { type: 'string' } } })
+const { values } = parseArgs({ options: { sources: sourcesOption('terraform'), only: { type: 'string' } } })
 
 /** The regions that each example names: its provider's, a second one, and a witness. */
 const EXAMPLES = {
@@ -74,7 +75,7 @@ async function useProxy(home: RegionHome, name: string): Promise<void> {
   await assert.rejects(queryUrl(reader, 'CREATE SCHEMA refused'), /read.only/i)
 }
 
-const skip = values.sources === undefined ? 'needs --sources' : await terraformProblem()
+const skip = values.sources === '' ? 'needs --sources' : await terraformProblem()
 
 for (const [name, regionNames] of Object.entries({ ...EXAMPLES, ...PROXY_EXAMPLES })) {
   if (values.only?.split(',').includes(name) === false) continue
@@ -82,7 +83,7 @@ for (const [name, regionNames] of Object.entries({ ...EXAMPLES, ...PROXY_EXAMPLE
     using work = mkdtempDisposableSync(join(tmpdir(), 'borealis-terraform-'))
     await using regions = new ProviderRegions()
     for (const [i, region] of regionNames.entries()) await regions.add(region, { isWitness: i === 2 })
-    const terraform = await Terraform.init(copyExample(name, values.sources ?? '', work.path), regions.endpoint)
+    const terraform = await Terraform.init(copyExample(name, values.sources, work.path), regions.endpoint)
     await terraform.apply()
     await terraform.assertNoChanges()
     if (name === 'autoscaling') await deleteScaledReader(regions.endpoint)

@@ -1,0 +1,9 @@
+import { existsSync } from 'node:fs'
+import { resolve } from 'node:path'
+
+/** Returns the option for a suite's sources. Its default is a directory in `BOREALIS_SUITES`, or else empty. */
+export function sourcesOption(directory: string) {
+  const suites = process.env.BOREALIS_SUITES
+  const path = suites ? resolve(suites, directory) : ''
+  return { type: 'string', default: existsSync(path) ? path : '' } as const
+}
