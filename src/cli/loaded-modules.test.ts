@@ -1,6 +1,7 @@
 /** Users wait for a command to start, so each loads only the modules that it needs. */
 import assert from 'node:assert/strict'
 import { spawnSync } from 'node:child_process'
+import { globSync, readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { describe, it } from 'node:test'
 import { fileURLToPath } from 'node:url'
@@ -84,4 +85,10 @@ describe('modules that a command loads', () => {
       [],
     )
   })
+})
+
+it('node:http comes from getBuiltinModule, as an import also loads its WebSocket client: 0.1 s and 5 MB', () => {
+  const sources = globSync('src/**/*.ts', { cwd: ROOT, exclude: ['**/*.test.ts'] })
+  const imports = (path: string) => /^import (?!type)[^']*'node:http'/m.test(readFileSync(join(ROOT, path), 'utf8'))
+  assert.deepEqual(sources.filter(imports), [])
 })

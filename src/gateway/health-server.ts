@@ -1,8 +1,10 @@
 /** The HTTP server of one health port. Its clients are not authenticated, so responses contain only fixed texts. */
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
+import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { Listener } from '../ipc/listener.ts'
 import type { SocketAddress } from './socket-address.ts'
+
+const { createServer } = process.getBuiltinModule('node:http')
 
 export type Health = 'ok' | 'cut-off' | 'unavailable' | 'not-found'
 

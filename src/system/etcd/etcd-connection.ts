@@ -8,7 +8,6 @@ import type { Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import { CodedError } from '../coded-error.ts'
 
-/** An import evaluates all exports, and `WebSocket` loads undici: 0.1 s and 5 MB in every process of a host. */
 const http = process.getBuiltinModule('node:http')
 
 export type EtcdErrorCode =

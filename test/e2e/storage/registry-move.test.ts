@@ -1,7 +1,9 @@
 // e2e: always
 /** The registry of a region moves to etcd and back, while its instances and zones keep running under load. */
 
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import assert from 'node:assert/strict'
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { moveRegistryToEtcd, moveRegistryToFile } from '../../../src/host/etcd/registry-place.ts'
 import { homeAt } from '../../../src/host/home/home.ts'
@@ -14,6 +16,14 @@ import { createLedger } from '../../support/load/demo-ledger.ts'
 import { EtcdCluster } from '../../support/region/etcd-cluster.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
 
+/** Creates a file for each process that loads etcd's client. */
+const loadRecorder = (directory: string) =>
+  `data:text/javascript,${encodeURIComponent(`
+    import { writeFileSync } from 'node:fs'
+    import { registerHooks } from 'node:module'
+    const record = () => writeFileSync('${directory}/loaded-' + process.pid, '')
+    registerHooks({ load: (url, context, next) => (url.endsWith('/etcd-client.ts') && record(), next(url, context)) })`)}`
+
 describe('a region whose registry moves', { skip: whyNoMount() ?? false }, () => {
   let home: RegionHome
   let etcd: EtcdCluster
@@ -21,6 +31,7 @@ describe('a region whose registry moves', { skip: whyNoMount() ?? false }, () =>
   before(async () => {
     etcd = await EtcdCluster.start()
     home = await RegionHome.make(['--memory-mib', '128', '--readers', '1'])
+    home.environment.NODE_OPTIONS = `--import=${loadRecorder(home.root)}`
     await home.up()
     load = await createLedger(home)
     load.run()
@@ -53,13 +64,18 @@ describe('a region whose registry moves', { skip: whyNoMount() ?? false }, () =>
     await load.commits()
   }
 
-  it('fails over with the registry in etcd', async () => {
+  it("has a writer that loads etcd's client before a lease depends on it", async () => {
+    const { serverPid } = await home.writer()
+    const hasLoaded = () => existsSync(join(home.root, `loaded-${serverPid}`))
+    assert.equal(hasLoaded(), false)
     const region = homeAt(home.root)
     mkdirSync(region.peers)
     writeFileSync(peerFiles(region).etcd, JSON.stringify(readEtcdAccessFile(peerFiles(etcd.home()).etcd)))
     await moveRegistryToEtcd(region)
-    await failOver()
+    await until('the client is loaded', hasLoaded, 30_000)
   })
+
+  it('fails over with the registry in etcd', failOver)
 
   it('fails over without etcd after the move back', async () => {
     const region = homeAt(home.root)

@@ -44,7 +44,8 @@ export class ThreeHosts implements Topology {
   async grow(): Promise<void> {
     const { run } = await this.hosts[0].home.writer()
     const status = await this.region.grow(this.hosts.slice(1))
-    assert.deepEqual([writerOf(status).name, writerOf(status).run], ['demo-1', run])
+    const events = this.hosts[0].home.logs().match(/^.* instance demo-1: .*$/gm)
+    assert.deepEqual([writerOf(status).name, writerOf(status).run], ['demo-1', run], events?.join('\n'))
     assert.deepEqual(
       status.machines.map(({ name, zone, manager, storageNodes }) => [name, zone, manager !== null, storageNodes]),
       [
