@@ -1,4 +1,4 @@
-/** The rows of the tables in this folder, which `test/e2e/security/forbidden-actions.test.ts` tries in one region. */
+/** The rows of the tables in this folder, which `all-tables.ts` tries. */
 import assert from 'node:assert/strict'
 import type { EngineVersion } from '../../../../src/engine/interface/engine.ts'
 import type { RegionHome } from '../../../support/region/region-home.ts'
