@@ -1,4 +1,4 @@
-// e2e: release, alone
+// e2e: release
 /**
  * Builds the `Dockerfile` with Podman, and runs the commands of the manual, with Docker Compose on Podman's API. The base image is
  * made with debootstrap, so no registry of images is needed.

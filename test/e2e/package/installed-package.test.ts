@@ -1,4 +1,4 @@
-// e2e: release, alone
+// e2e: release
 /**
  * Installs the package in the ways that users do, each time into an empty project, starts a region and asks its database.
  *
