@@ -31,10 +31,15 @@ const UNREPORTED =
   EFFECT.releasesLocks |
   EFFECT.setsInsertId |
   EFFECT.readsConnectionId
-/** The text and the effects that depend on user variables or named locks. */
+/** The text and the effects that depend on named locks. */
+const LOCK_USE = {
+  text: /\b(?:(?:get|release|is_free|is_used)_lock|release_all_locks)\b/i,
+  flags: EFFECT.takesLocks | EFFECT.releasesLocks,
+}
+/** Those that depend on user variables or named locks. */
 const STATE_USE = {
-  text: /(?<!@)@(?!@)|\b(?:(?:get|release|is_free|is_used)_lock|release_all_locks)\b/i,
-  flags: EFFECT.namesVariables | EFFECT.takesLocks | EFFECT.releasesLocks,
+  text: new RegExp(`(?<!@)@(?!@)|${LOCK_USE.text.source}`, 'i'),
+  flags: EFFECT.namesVariables | LOCK_USE.flags,
 }
 /** A session with more unconfirmed text causes a check, which costs less than its memory and its names. */
 const UNCONFIRMED_BYTES_MAX = 1 << 18
@@ -89,6 +94,7 @@ export class ProgramState {
   #whenSent: Snapshot | undefined
   /** The place where a transient program may have left state; `lost` if there are several. */
   #suspect: Tenancy | 'lost' | undefined
+  #suspectUse = LOCK_USE
 
   constructor(state: SessionState, cache: ProgramCache, account: Account, loginAtMs: number) {
     this.#state = state
@@ -142,7 +148,10 @@ export class ProgramState {
    * a deployment into an outage, so that waits for a command that depends on the program's state.
    */
   #noteTransient(uses: ProgramUses, after: Snapshot, tenancy: Tenancy | undefined): void {
-    if (this.#state.pins.has(TRANSIENT) || !uses.mayHaveRunTransient(after)) return
+    const left = uses.transientState(after)
+    if (left === undefined || this.#state.pins.has(TRANSIENT)) return
+    if (left === 'any') this.#suspectUse = STATE_USE
+    else if (this.#suspect === undefined) this.#suspectUse = LOCK_USE
     this.#suspect = tenancy !== undefined && (this.#suspect ?? tenancy) === tenancy ? tenancy : 'lost'
   }
 
@@ -151,11 +160,12 @@ export class ProgramState {
     if (this.#suspect === undefined) return
     const state = this.#state
     const catalog = this.latestCatalog(server)
+    const use = this.#suspectUse
     const usesState = ({ text: sql }: Pick<Request, 'text'>): boolean => {
       if (sql === undefined) return request.isPartial
       const text = { sql, schema: (request.statement?.context ?? state).schema, quoting: state.quotingOf(sql) }
-      if (STATE_USE.text.test(sql) && STATE_USE.text.test(codeOf(sql, text.quoting))) return true
-      return catalog !== undefined && (effectsOfText(text, catalog, STATE_USE.flags).flags & STATE_USE.flags) !== 0
+      if (use.text.test(sql) && use.text.test(codeOf(sql, text.quoting))) return true
+      return catalog !== undefined && (effectsOfText(text, catalog, use.flags).flags & use.flags) !== 0
     }
     if (!new Set([request, subjectOf(request, state)]).values().some(usesState)) return
     if (this.#suspect === server.tenancy) state.pins.set(TRANSIENT)
@@ -270,7 +280,7 @@ export class ProgramState {
       if (fresh === undefined) this.#defer(server, role, catalog)
       else {
         this.#judge(server, fresh)
-        if (uses.hasDefined && uses.mayHaveRunTransient(fresh)) state.pins.set(TRANSIENT)
+        if (uses.hasDefined && uses.transientState(fresh) === 'any') state.pins.set(TRANSIENT)
         this.#noteTransient(uses, fresh, state.tenancyOn(server))
       }
     } catch (error) {

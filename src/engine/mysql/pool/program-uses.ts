@@ -7,7 +7,12 @@
 import type { ProgramCatalog } from '../stored-programs/program-catalog.ts'
 import { combine, EFFECT, type Effects, exceeds, NO_EFFECTS } from '../stored-programs/program-effects.ts'
 import { codeOf, isKeyOf, nameInKey, REFERENCES_MAX, referencesIn } from '../stored-programs/references.ts'
-import { type Snapshot, transientTypes } from '../stored-programs/transient-programs.ts'
+import {
+  canViewSetVariables,
+  type Snapshot,
+  type TransientType,
+  transientTypes,
+} from '../stored-programs/transient-programs.ts'
 import type { Quoting } from '../wire/lexer.ts'
 import { isReadingFunction, RESERVED_WORDS } from './reads/built-in-functions.ts'
 
@@ -107,11 +112,17 @@ export class ProgramUses {
     return this.#effectsIn(actual, flags).some((effects, i) => exceeds(effects, known[i]!, flags))
   }
 
-  /** Whether a statement may have run a program that neither `before` nor a later snapshot has. */
-  mayHaveRunTransient(after: Snapshot): boolean {
+  /** Returns the state that the statements may have got from a program that neither `before` nor a later snapshot has. */
+  transientState(after: Snapshot): 'any' | 'locks' | undefined {
     const { before } = this
     const types = before === undefined ? [] : transientTypes(before, after)
-    if (before === undefined || types.length === 0) return false
+    if (before === undefined || !this.#mayHaveRun(types, before, after)) return undefined
+    const withVariables = types.filter((type) => type !== 'view' || [before, after].some(canViewSetVariables))
+    return this.#mayHaveRun(withVariables, before, after) ? 'any' : 'locks'
+  }
+
+  #mayHaveRun(types: readonly TransientType[], before: Snapshot, after: Snapshot): boolean {
+    if (types.length === 0) return false
     const mayRun = (key: string): boolean => {
       // A known program may run any other.
       if (before.catalog.has(key) || after.catalog.has(key)) return true

@@ -29,9 +29,9 @@ export interface Snapshot {
 export const hasCreations = (before: Counters, after: Counters): boolean =>
   TYPES.some((type) => before[`Com_create_${type}`] !== after[`Com_create_${type}`])
 
-/** Deployments replace views all the time, so these count only if they could have called a function with state. */
-const hasStatefulFunction = ({ catalog }: Snapshot): boolean =>
-  (catalog.effectsOfQueries.flags & (EFFECT.namesVariables | EFFECT.takesLocks)) !== 0
+/** A view can take locks by itself, but sets variables only through a function. */
+export const canViewSetVariables = ({ catalog }: Snapshot): boolean =>
+  (catalog.effectsOfQueries.flags & EFFECT.namesVariables) !== 0
 
 /** Returns the types with a drop, and with more creations than new programs. Failed and running statements count too. */
 export function transientTypes(before: Snapshot, after: Snapshot): readonly TransientType[] {
@@ -41,7 +41,6 @@ export function transientTypes(before: Snapshot, after: Snapshot): readonly Tran
     const created = rise(`Com_create_${type}`)
     return (
       created > 0 &&
-      (type !== 'view' || [before, after].some(hasStatefulFunction)) &&
       DROPS[type].some((name) => rise(name) > 0) &&
       created > after.catalog.countNew(type, before.catalog)
     )

@@ -7,7 +7,7 @@ import { revocationTests } from './revocation.ts'
 import { Servers } from './servers.ts'
 import { sessionValueTests } from './session-values.ts'
 import { sharingTests } from './sharing.ts'
-import { storedProgramTests } from './stored-programs.ts'
+import { shortLivedViewTest, storedProgramTests } from './stored-programs.ts'
 
 /** @param version default: that of new clusters */
 export function mysqlPoolSuite(seeds: number, version?: string): void {
@@ -15,6 +15,7 @@ export function mysqlPoolSuite(seeds: number, version?: string): void {
   before(() => servers.start(version))
   afterEach(() => servers.reset())
   after(() => servers.stop())
+  shortLivedViewTest(servers)
   loginTests(servers)
   randomSessionTests(servers, seeds)
   revocationTests(servers, seeds)
