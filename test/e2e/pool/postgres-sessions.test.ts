@@ -164,6 +164,14 @@ describe('a statement that is prepared again after SET', () => {
     'the search path': [`SET ${tokyo}; SET search_path = ''`, run, 'RESET timezone'],
     'a local search path': ['BEGIN', `SET LOCAL ${tokyo}; SET LOCAL search_path = ''`, run, 'COMMIT'],
   }
+  it('has either meaning on a direct connection, depending on unrelated DDL', async () => {
+    await using client = await connect(servers.direct)
+    await client.query(`SET timezone = 'UTC'; PREPARE p AS ${query}; SET ${tokyo}`)
+    const before = await outcome(client, 'EXECUTE p')
+    await asSuperuser('CREATE SCHEMA unrelated; DROP SCHEMA unrelated')
+    assert.equal(Number.parseFloat(before) - Number.parseFloat(await outcome(client, 'EXECUTE p')), 9 * 3600)
+  })
+
   for (const [what, steps] of Object.entries(changes))
     it(`reads its literals as a direct connection does: ${what}`, async () => {
       for (const prepare of [`PREPARE p AS ${query}`, [wire.parse(query, 'p'), wire.sync]]) {
