@@ -1,7 +1,7 @@
 // e2e: always
 /** Tries the tables of `test/e2e/security/forbidden` with the default version of each engine. */
 import assert from 'node:assert/strict'
-import { chmodSync, existsSync, globSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
+import { existsSync, globSync, mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { waitForExport } from '../../../src/cli/client/api-progress.ts'
@@ -11,17 +11,13 @@ import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { until } from '../../support/harness/waiting.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
 
-import { PATIENCE_MS, tryAllTables, UP_ARGUMENTS } from './forbidden/all-tables.ts'
+import { PATIENCE_MS, startRegion, tryAllTables, UP_ARGUMENTS } from './forbidden/all-tables.ts'
 
 describe('forbidden actions', { skip: whyNoMount() ?? false }, () => {
   let home: RegionHome
   before(async () => {
     home = await RegionHome.make(UP_ARGUMENTS)
-    // The mode of a home that the region creates; that of a temporary folder would keep other accounts out by itself.
-    chmodSync(home.root, 0o755)
-    mkdirSync(join(home.root, 'exports'))
-    symlinkSync(home.root, join(home.root, 'exports', 'link'))
-    await home.succeeds('up', '--detach', ...UP_ARGUMENTS, '--export-folder', join(home.root, 'exports'))
+    await startRegion(home)
   })
   after(() => home?.[Symbol.asyncDispose]())
 

@@ -1,6 +1,6 @@
 /** Tries every table of this folder on a new cluster. */
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
+import { chmodSync, mkdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TestContext } from 'node:test'
 import type { EngineKind, EngineVersion } from '../../../../src/engine/interface/engine.ts'
@@ -17,6 +17,14 @@ import { POSTGRES_MASTER } from './postgres-master.ts'
 
 export const PATIENCE_MS = 120_000
 export const UP_ARGUMENTS = ['--no-demo', '--memory-mib', '256', '--copies', '1']
+
+export async function startRegion(home: RegionHome): Promise<void> {
+  // The mode of a home that the region creates; that of a temporary folder would keep other accounts out by itself.
+  chmodSync(home.root, 0o755)
+  mkdirSync(join(home.root, 'exports'))
+  symlinkSync(home.root, join(home.root, 'exports', 'link'))
+  await home.succeeds('up', '--detach', ...UP_ARGUMENTS, '--export-folder', join(home.root, 'exports'))
+}
 
 interface Session {
   query(statement: string): Promise<Rows>
