@@ -26,6 +26,8 @@ const AT_ONCE = availableParallelism() + 1
 const MUTANTS = 'sim/mutants.test.ts'
 /** The code that the seeds exercise. Its imports reach most of `src`, which the sample covers. */
 const SIMULATED = ['sim/', 'src/protocol/', 'src/storage/', 'src/volume/', 'src/backup/', 'src/jobs/archives/']
+/** The simulator replaces the `real-` files. */
+const NOT_SIMULATED = /\.md$|\.test\.ts$|\/real-/
 const MUTATED = CATALOGUE.flatMap(({ file, runner }) => [
   `${dirname(file)}/`,
   runner.kind === 'test' ? runner.file : 'sim/',
@@ -78,7 +80,7 @@ const matching = (paths: readonly string[], { parts }: Run): string[] =>
 function runsInFull(sources: readonly string[], { tests, isRelease, changes }: Run): boolean {
   if (tests !== 'all') return false
   const counts = (path: string) =>
-    /\.(?:md|test\.ts)$/.test(path) ? sources.includes(path) : sources.some((source) => path.startsWith(source))
+    NOT_SIMULATED.test(path) ? sources.includes(path) : sources.some((source) => path.startsWith(source))
   if (isRelease || changes.paths === undefined || changes.paths.some(counts)) return true
   console.log('only a sample, as none of their sources has changed')
   return false

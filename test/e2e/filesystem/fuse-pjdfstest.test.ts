@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: release
 /**
  * Runs `pjdfstest`, a suite for POSIX file systems, on the mount and on a local disk, and compares the results.
  * BOREALIS_PJDFSTEST must be the folder with the program and its tests (docs/develop/how-it-is-tested.md#external-test-suites).

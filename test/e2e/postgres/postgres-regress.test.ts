@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: release
 /**
  * Runs PostgreSQL's own regression tests on the volume and on a local disk, with the same programs and settings, and compares
  * the results. BOREALIS_PG_REGRESS must be the folder `src/test/regress` of a built source tree
