@@ -26,8 +26,8 @@ const AT_ONCE = availableParallelism() + 1
 const MUTANTS = 'sim/mutants.test.ts'
 /** The code that the seeds exercise. Its imports reach most of `src`, which the sample covers. */
 const SIMULATED = ['sim/', 'src/protocol/', 'src/storage/', 'src/volume/', 'src/backup/', 'src/jobs/archives/']
-/** The simulator replaces the `real-` files. */
-const NOT_SIMULATED = /\.md$|\.test\.ts$|\/real-/
+/** The simulator has its own registry and transport. */
+const NOT_SIMULATED = /\.md$|\.test\.ts$|^src\/volume\/.*\/real-/
 const MUTATED = CATALOGUE.flatMap(({ file, runner }) => [
   `${dirname(file)}/`,
   runner.kind === 'test' ? runner.file : 'sim/',
