@@ -84,3 +84,13 @@ describe("Aurora's statements about the cluster", () => {
       assert.equal(parse(statement), undefined, statement)
   })
 })
+
+it('changes no string, even if the quoting that the server has reported is wrong', () => {
+  for (const hasBackslashEscapes of [true, false])
+    for (const text of [
+      String.raw`SET sql_mode = 'NO_BACKSLASH_ESCAPES'; INSERT INTO t VALUES ('C:\', 'see aurora_version() here')`,
+      String.raw`INSERT INTO t VALUES ('it\'s aurora_version(), isn\'t it')`,
+    ])
+      assert.equal(parseAuroraStatement(text, { hasBackslashEscapes }), undefined, text)
+  assert.equal(parseAuroraStatement(String.raw`SELECT 'it\'s', aurora_version(), 'it\'s'`)?.kind, 'replaced')
+})

@@ -52,8 +52,15 @@ describe('a statement of a multi-master cluster', () => {
     assert.equal(effectOfBody('BEGIN IF a THEN ALTER TABLE t ADD b int; END IF; END').changesSchema, true)
     const body = "BEGIN CREATE TEMPORARY TABLE t SELECT TRUNCATE(a, 1), 'DROP'; CALL other(); END"
     assert.deepEqual(effectOfBody(body), { changesSchema: false, calls: ['other'] })
+    assert.ok(effectOfBody("BEGIN DO 'it's'; CALL `do`(); END").calls.includes('do'))
     // The catalog shows `'it''s'` and `'C:\\'` like this.
-    for (const before of ["DO 'it's';", "DO 'C:\\';", "IF a = 'it's' THEN"])
+    for (const before of [
+      "DO 'it's';",
+      "DO 'C:\\';",
+      "IF a = 'it's' THEN",
+      "DO 'it's'; -- don't do what isn't\n",
+      "DO 'it's'; /* it's; it's */",
+    ])
       assert.ok(effectOfBody(`BEGIN ${before} DROP TABLE t; END`).changesSchema, before)
   })
 

@@ -111,7 +111,7 @@ export function effectOf(text: string, quoting = DEFAULT_QUOTING): StatementEffe
 /** The effect of a procedure's body, in which a statement can begin after many words: rather too much than too little. */
 export function effectOfBody(body: string): StatementEffect {
   // The catalog shows strings without their escapes, so the lexer also starts again wherever a statement can follow a string.
-  const parts = [body, ...body.split(/;|\b(?:THEN|DO)\b/i)]
+  const parts = [body, ...[/;/, /;|\n|\*\/|\b(?:THEN|DO)\b/i].flatMap((separator) => body.split(separator))]
   const tokens = parts.flatMap((part) => codeOf(`${part}\n;`, { hasBackslashEscapes: false }))
   return { changesSchema: tokens.some((_, i) => beginsSchemaChange(tokens, i)), calls: [...new Set(callsIn(tokens))] }
 }

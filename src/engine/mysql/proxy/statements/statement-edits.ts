@@ -1,7 +1,7 @@
 /** Changes parts of a statement, so that the columns of its result keep their names. Pure. */
 
 import { identifier } from '../../sql/quoting.ts'
-import type { Token } from '../../wire/lexer.ts'
+import { lex, type Token } from '../../wire/lexer.ts'
 
 /** Replaces the text from `start` to `end`. */
 export interface Edit {
@@ -55,8 +55,23 @@ function aliases(text: string, tokens: readonly Token[], edits: readonly Edit[])
     })
 }
 
-/** @param edits must not overlap @returns undefined when there are none */
-export function applyEdits(text: string, tokens: readonly Token[], edits: readonly Edit[]): string | undefined {
+/**
+ * Keeps the edits that are outside of strings with and without `NO_BACKSLASH_ESCAPES`, as far as the text is valid in that mode.
+ * The server's status flag is not enough: a command can change the mode, and a routine that sets it leaves the flag wrong.
+ */
+function outsideStrings(text: string, edits: readonly Edit[]): readonly Edit[] {
+  if (edits.length === 0 || !/\\['"]/.test(text)) return edits
+  const readings = [true, false]
+    .map((hasBackslashEscapes) => [...lex(text, { hasBackslashEscapes })])
+    .filter((tokens) => !tokens.some(({ source, isUnterminated }) => isUnterminated || source === '\\'))
+  if (readings.length === 0) return []
+  const strings = readings.flat().filter(({ kind }) => kind === 'text')
+  return edits.filter((edit) => !strings.some(({ start, end }) => start < edit.start && edit.start < end))
+}
+
+/** @param wanted must not overlap @returns undefined if nothing changes */
+export function applyEdits(text: string, tokens: readonly Token[], wanted: readonly Edit[]): string | undefined {
+  const edits = outsideStrings(text, wanted)
   if (edits.length === 0) return undefined
   let at = 0
   let edited = ''
