@@ -117,7 +117,7 @@ export class ProgramUses {
     const { before } = this
     const types = before === undefined ? [] : transientTypes(before, after)
     if (before === undefined || !this.#mayHaveRun(types, before, after)) return undefined
-    const withVariables = types.filter((type) => type !== 'view' || [before, after].some(canViewSetVariables))
+    const withVariables = types.filter((type) => !type.endsWith('view') || [before, after].some(canViewSetVariables))
     return this.#mayHaveRun(withVariables, before, after) ? 'any' : 'locks'
   }
 
@@ -128,7 +128,10 @@ export class ProgramUses {
       if (before.catalog.has(key) || after.catalog.has(key)) return true
       const name = nameInKey(key)
       if (isKeyOf('function', key) && (RESERVED_WORDS.has(name) || isReadingFunction(name))) return false
-      return types.some((type) => isKeyOf(type === 'trigger' ? 'write' : type === 'view' ? 'read' : type, key))
+      return types.some(
+        (type) =>
+          type !== 'replaced view' && isKeyOf(type === 'trigger' ? 'write' : type === 'view' ? 'read' : type, key),
+      )
     }
     return (
       this.unseen !== undefined ||

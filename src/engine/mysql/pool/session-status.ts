@@ -21,7 +21,7 @@ const COUNTERS =
   `aurora_pq_ bytes_ com_ count_hit_tmp created_tmp_ handler_ last_query_ max_execution_time_ opened_table questions
   secondary_engine_ select_ slow_queries sort_ table_open_cache_`.split(/\s+/)
 /** The tokens of a filter that only lists names or patterns. */
-const LISTS_NAMES = /^(?:WHERE|`?VARIABLE_NAME`?|LIKE|IN|OR|[=(),])$/i
+const LISTS_NAMES = /^(?:WHERE|`?VARIABLE_NAME`?|LIKE|IN|OR|ORDER|BY|LIMIT|\d+|[=(),])$/i
 const PLAIN_SELECT = /^SELECT (?:`?VARIABLE_NAME`? , )?`?VARIABLE_VALUE`? (?:AS \S+ )?FROM\b[^(]*$/i
 
 function mayMatchCounter({ source }: Token): boolean {
@@ -33,13 +33,15 @@ function mayMatchCounter({ source }: Token): boolean {
 export function findStatusRead(tokens: readonly Token[], head: string): StatusRead | undefined {
   const has = (pattern: RegExp): boolean => tokens.some(({ source }) => pattern.test(source))
   const isShow = /^SHOW (?:SESSION |LOCAL )?STATUS\b/.test(head)
-  if (!isShow && !has(/^`?performance_schema\b/i)) return undefined
+  if (!isShow && !has(/^`?(?:performance_schema|variable_name)\b/i)) return undefined
   const subject = isShow ? /^STATUS$/ : /^(?:\w*\.|`)?session_status`?$/i
   const at = tokens.findIndex(({ source }) => subject.test(source))
   if (at < 0) return undefined
   const beginning = tokens.slice(0, at).map(({ source }) => source)
   const filter = tokens.slice(at + 1)
-  const isList = filter.length > 0 && filter.every(({ kind, source }) => kind === 'text' || LISTS_NAMES.test(source))
+  const isList =
+    filter.some(({ kind }) => kind === 'text') &&
+    filter.every(({ kind, source }) => kind === 'text' || LISTS_NAMES.test(source))
   return {
     hasCounters: !isList || filter.some((token) => token.kind === 'text' && mayMatchCounter(token)),
     namesLastQuery: has(/last\\?_query/i),
@@ -66,7 +68,20 @@ export function tlsStatusOf(socket: Socket): TlsStatus {
   ])
 }
 
-/** Returns a row with the client's value, or undefined unless it consists of a TLS variable's name and value, or of the cipher alone. */
+/** Replaces the server's cipher or version in a row of any shape. */
+function withClientValue(row: Buffer, status: TlsStatus, ofServer: TlsStatus): Buffer | undefined {
+  // These variables list what the server accepts.
+  if (row.includes('Current_tls_')) return undefined
+  for (const name of ['Ssl_cipher', 'Ssl_version'].filter((each) => ofServer.get(each))) {
+    const found = encodeString(ofServer.get(name)!)
+    const at = row.indexOf(found)
+    if (at >= 0)
+      return Buffer.concat([row.subarray(0, at), encodeString(status.get(name)!), row.subarray(at + found.length)])
+  }
+  return undefined
+}
+
+/** Returns a row with the client's value; undefined if it has no TLS variable. */
 export function withTlsStatus(
   row: Buffer,
   isBinary: boolean,
@@ -74,11 +89,9 @@ export function withTlsStatus(
   ofServer: TlsStatus,
 ): Buffer | undefined {
   // A binary row begins with a header and a NULL bitmap.
-  const firstAt = isBinary ? 2 : 0
-  const secondAt = firstAt + 1 + (row[firstAt] ?? 0)
-  const first = row.toString('latin1', firstAt + 1, secondAt)
-  const [name, valueAt] = first === ofServer.get('Ssl_cipher') ? ['Ssl_cipher', firstAt] : [first, secondAt]
-  const value = valueAt < row.length ? status.get(name) : undefined
-  if (value === undefined || stringEnd(row, valueAt) !== row.length) return undefined
+  const nameAt = isBinary ? 2 : 0
+  const valueAt = nameAt + 1 + (row[nameAt] ?? 0)
+  const value = valueAt < row.length ? status.get(row.toString('latin1', nameAt + 1, valueAt)) : undefined
+  if (value === undefined || stringEnd(row, valueAt) !== row.length) return withClientValue(row, status, ofServer)
   return Buffer.concat([row.subarray(0, valueAt), encodeString(value)])
 }

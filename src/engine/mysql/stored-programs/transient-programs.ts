@@ -10,10 +10,10 @@ const DROPS = {
   view: ['Com_drop_view', 'Com_drop_db'],
 }
 
-export type TransientType = keyof typeof DROPS
+export type TransientType = keyof typeof DROPS | 'replaced view'
 export type Counters = Readonly<Record<string, number>>
 
-const TYPES = Object.keys(DROPS) as TransientType[]
+const TYPES = Object.keys(DROPS) as (keyof typeof DROPS)[]
 export const DROP_COUNTERS: readonly string[] = Object.values(DROPS).flat()
 
 /** A catalog, between two readings of its instance's DDL counters. */
@@ -33,16 +33,15 @@ export const hasCreations = (before: Counters, after: Counters): boolean =>
 export const canViewSetVariables = ({ catalog }: Snapshot): boolean =>
   (catalog.effectsOfQueries.flags & EFFECT.namesVariables) !== 0
 
-/** Returns the types with a drop, and with more creations than new programs. Failed and running statements count too. */
+/** Returns the types with a removal, and with more creations than new programs. Failed and running statements count too. */
 export function transientTypes(before: Snapshot, after: Snapshot): readonly TransientType[] {
   if (before.instance !== after.instance) return []
   const rise = (name: string): number => after.begun[name]! - before.ended[name]!
-  return TYPES.filter((type) => {
+  return TYPES.flatMap((type): TransientType[] => {
     const created = rise(`Com_create_${type}`)
-    return (
-      created > 0 &&
-      DROPS[type].some((name) => rise(name) > 0) &&
-      created > after.catalog.countNew(type, before.catalog)
-    )
+    if (created <= 0 || created <= after.catalog.countNew(type, before.catalog)) return []
+    if (DROPS[type].some((name) => rise(name) > 0)) return [type]
+    // ALTER VIEW counts as a creation too.
+    return type === 'view' && created > 1 ? ['replaced view'] : []
   })
 }

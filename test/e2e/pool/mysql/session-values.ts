@@ -160,8 +160,18 @@ export function sessionValueTests(servers: Servers): void {
       for (const options of [{}, { ssl }])
         await assert.rejects((await servers.connect(options)).query(evaluated), { errno: 1235 })
       const modern = await servers.connect({ ssl: { rejectUnauthorized: false } })
-      assert.equal(await scalar(modern, evaluated), (await statusOf(modern, filter)).Ssl_cipher)
+      assert.equal(await scalar(modern, `${evaluated} LIMIT 1`), (await statusOf(modern, filter)).Ssl_cipher)
       assert.equal(await servers.pinned(), 0)
+    })
+
+    it('shows no TLS to a client without it, in rows of any shape', async () => {
+      const options = { database: 'performance_schema' }
+      const [direct, client] = [await servers.connect(options, 'direct'), await servers.connect(options)]
+      for (const columns of ['variable_value', '*', '1, s.*'])
+        for (const name of ['Ssl_version', 'Ssl_cipher']) {
+          const sql = `SELECT ${columns} FROM session_status s WHERE variable_name = ?`
+          assert.deepEqual((await client.execute(sql, [name]))[0], (await direct.execute(sql, [name]))[0])
+        }
     })
 
     it("counts only the session's statements between two readings of its counters", async () => {

@@ -115,17 +115,19 @@ const CASES: Readonly<Record<string, readonly string[]>> = {
 
 /** Needs an instance that has no stored functions yet. */
 export function shortLivedViewTest(servers: Servers): void {
-  it('notices the lock of a view that was dropped before a check, and keeps variables', async () => {
-    const [client, stranger] = [await servers.connect(), await servers.connect()]
-    for (const sql of ["SET @tenant = 'old'", 'BEGIN']) await client.query(sql)
-    await servers.admin("CREATE VIEW shop.brief AS SELECT GET_LOCK('k', 0)")
-    for (const sql of ['SELECT * FROM shop.brief', 'COMMIT AND CHAIN']) await client.query(sql)
-    await servers.admin('DROP VIEW shop.brief')
-    await client.query('COMMIT')
-    await stranger.query('DO 0')
-    assert.equal(await scalar(client, TENANT), 'old')
-    await assert.rejects(client.query("SELECT RELEASE_LOCK('k')"), { errno: 1152 })
-  })
+  for (const removal of ['DROP VIEW shop.brief', 'ALTER VIEW shop.brief AS SELECT 1'])
+    it(`notices the lock of a view, and keeps variables, after ${removal}`, async (t) => {
+      t.after(() => servers.admin('DROP VIEW IF EXISTS shop.brief'))
+      const [client, stranger] = [await servers.connect(), await servers.connect()]
+      for (const sql of ["SET @tenant = 'old'", 'BEGIN']) await client.query(sql)
+      await servers.admin("CREATE VIEW shop.brief AS SELECT GET_LOCK('k', 0)")
+      for (const sql of ['SELECT * FROM shop.brief', 'COMMIT AND CHAIN']) await client.query(sql)
+      await servers.admin(removal)
+      await client.query('COMMIT')
+      await stranger.query('DO 0')
+      assert.equal(await scalar(client, TENANT), 'old')
+      await assert.rejects(client.query("SELECT RELEASE_LOCK('k')"), { errno: 1152 })
+    })
 }
 
 export function storedProgramTests(servers: Servers): void {
