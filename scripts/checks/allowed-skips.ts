@@ -3,6 +3,8 @@
  * namespaces or an engine must run.
  */
 
+export const LACKS_SOURCES = /^test\/external\/.* \(needs --[a-z]+\b/
+
 /** The patterns match `FILE: NAME (REASON)`. */
 const ALLOWED_SKIPS: Readonly<Record<string, readonly RegExp[]>> = {
   'Borealis does not need this program': [
@@ -39,7 +41,7 @@ const ALLOWED_SKIPS: Readonly<Record<string, readonly RegExp[]>> = {
   ],
   'it needs sources or programs that are not in the repository': [
     /\(BOREALIS_(PJDFSTEST|PG_REGRESS) is not set: /,
-    /^test\/external\/.* \(needs --[a-z]+\b/,
+    LACKS_SOURCES,
   ],
   'a shallow clone has no earlier releases': [/\(the git history of this checkout lacks \w+\)$/],
 }

@@ -65,7 +65,7 @@ function byUrgency(files: readonly E2eFile[], { commit, changed }: Checkout): E2
   )
 }
 
-const byAge = (files: readonly E2eFile[]): E2eFile[] =>
+export const byAge = (files: readonly E2eFile[]): E2eFile[] =>
   sortedBy(files, ({ path, pass, isAlone }) => [pass?.time, isAlone, path].join())
 
 function divide(files: readonly E2eFile[], choice: Choice, checkout: Checkout) {

@@ -7,7 +7,7 @@ import { readE2eFiles } from './declaration.ts'
 import { Inputs } from './inputs.ts'
 import { Progress } from './progress.ts'
 import { parseSelection, usage } from './selection.ts'
-import { type Run, STAGES, type Stage } from './stages.ts'
+import { findUnitFiles, MUTANTS, type Run, STAGES, type Stage } from './stages.ts'
 import { addTallies, NOTHING, ONE_FAILED, type Outcome, tallyLine } from './tally.ts'
 
 function prepareRun(root: string): Run {
@@ -16,13 +16,17 @@ function prepareRun(root: string): Run {
   let chosen: Omit<Run, 'e2eFiles' | 'passed'>
   try {
     const selection = parseSelection(process.argv.slice(2), names)
+    const paths = [...findUnitFiles(root), MUTANTS, ...e2eFiles.map(({ path }) => path)]
+    const unknown = selection.parts.find((part) => !paths.some((path) => path.includes(part)))
+    if (unknown !== undefined) throw new Error(`no test file matches ${unknown}`)
     chosen = { ...selection, changes: recentChanges(root, selection.since) }
   } catch (error) {
     console.error(`${(error as Error).message.split('. ')[0]}\n${usage(names)}`)
     process.exit(2)
   }
   const file = chosen.progress
-  const passed = new Progress(file === undefined ? undefined : { file, inputs: new Inputs(root) })
+  const mode = chosen.isRelease ? 'release' : chosen.tests
+  const passed = new Progress(file === undefined ? undefined : { file, mode, inputs: new Inputs(root) })
   return { ...chosen, e2eFiles, passed }
 }
 

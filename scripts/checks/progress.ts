@@ -8,10 +8,13 @@ interface Passed {
   readonly tally: Tally
   /** The hash of the files that the result depends on. */
   readonly inputs: string
+  readonly mode?: string | undefined
 }
 
 interface Storage {
   readonly file: string
+  /** A pass counts only for runs with the same cases and the same allowed skips. */
+  readonly mode?: string
   readonly inputs: Pick<Inputs, 'hashOfResult'>
 }
 
@@ -27,14 +30,15 @@ export class Progress {
 
   /** @param name a stage, or the test files of a process @returns its result, if it has passed with the present files */
   passed(name: string): Tally | undefined {
-    const { tally, inputs } = this.#passed.get(name) ?? {}
+    const { tally, inputs, mode } = this.#passed.get(name) ?? {}
+    if (mode !== this.#storage?.mode) return undefined
     return tally && inputs === this.#storage?.inputs.hashOfResult(name, tally) ? tally : undefined
   }
 
   note(name: string, tally: Tally): void {
     if (this.#storage === undefined || tally.failed > 0 || tally.passed === 0) return
-    const { file, inputs } = this.#storage
-    this.#passed.set(name, { tally, inputs: inputs.hashOfResult(name, tally) })
+    const { file, inputs, mode } = this.#storage
+    this.#passed.set(name, { tally, mode, inputs: inputs.hashOfResult(name, tally) })
     mkdirSync(dirname(file), { recursive: true })
     writeFileSync(`${file}.tmp`, JSON.stringify([...this.#passed]))
     renameSync(`${file}.tmp`, file)

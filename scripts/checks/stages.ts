@@ -4,7 +4,7 @@ import { dirname } from 'node:path'
 import { MUTANTS as CATALOGUE } from '../../sim/mutants/catalogue.ts'
 import type { Changes } from './changes.ts'
 import { E2E_FILES, type E2eFile, readE2eFiles, TIERS } from './declaration.ts'
-import { matchingFiles, planE2e } from './e2e-plan.ts'
+import { byAge, matchingFiles, planE2e } from './e2e-plan.ts'
 import { checkWithTally, checkWithTool } from './program.ts'
 import type { Progress } from './progress.ts'
 import { passAt, recordPass, stalenessText } from './results.ts'
@@ -23,7 +23,7 @@ const DEADLINE_MINUTES = 57
 /** One more than there are cores, as tests wait now and then. */
 const AT_ONCE = availableParallelism() + 1
 
-const MUTANTS = 'sim/mutants.test.ts'
+export const MUTANTS = 'sim/mutants.test.ts'
 /** The code that the seeds exercise. Its imports reach most of `src`, which the sample covers. */
 const SIMULATED = ['sim/', 'src/protocol/', 'src/storage/', 'src/volume/', 'src/backup/', 'src/jobs/archives/']
 /** The simulator has its own registry and transport. */
@@ -156,7 +156,7 @@ function listE2e(run: Run): string[] {
   })
   const lineOf = ({ path, seconds, tier, isAlone, pass }: E2eFile): string =>
     `${`${seconds} s`.padStart(7)}  ${tier.padEnd(7)}  ${isAlone ? 'alone' : '     '}  ${(pass?.time ?? 'no pass').slice(0, 10).padEnd(10)}  ${path}`
-  return [...files.map(lineOf), ...totals]
+  return [...(run.staleMinutes === undefined ? files : byAge(files)).map(lineOf), ...totals]
 }
 
 const e2e: Stage = {

@@ -46,7 +46,13 @@ function project(files: Readonly<Record<string, string>>) {
       console.log(JSON.stringify({ ...outcome, results }))`
     writeFileSync(at('run.mjs'), program)
     // The test runner refuses to run inside another one, which it detects with this variable.
-    const { NODE_TEST_CONTEXT: _, BOREALIS_TEST_ALL: _all, BOREALIS_SEED: _seed, ...env } = process.env
+    const {
+      NODE_TEST_CONTEXT: _,
+      BOREALIS_TEST_ALL: _all,
+      BOREALIS_SEED: _seed,
+      BOREALIS_SUITES: _suites,
+      ...env
+    } = process.env
     const { stdout } = spawnSync(process.execPath, ['run.mjs'], { cwd: directory.path, env, encoding: 'utf8' })
     const outcome: Outcome & { results: unknown } = JSON.parse(stdout.trim().split('\n').at(-1) ?? '')
     return { ...outcome, stdout, starts: readFileSync(at('starts'), { encoding: 'utf8', flag: 'a+' }) }
@@ -101,6 +107,22 @@ describe('test files', () => {
     const { tally, notes, starts } = files.run()
     assert.deepEqual([tally, starts], [{ passed: 3, failed: 0, skipped: 0 }, 'abcabc'])
     assert.equal(notes.filter((note) => note.startsWith('flaky')).length, 3)
+  })
+
+  it('keep their seed for the second attempt', () => {
+    const a = `console.log('BOREALIS_SEED=7'); it('waits', () => until('it', () => process.env.BOREALIS_SEED === '7', 0))`
+    using files = project({ a })
+    assert.deepEqual(files.run().results, ['a.mjs'])
+  })
+
+  it('fail if they exit early, have no tests, or fail in a skipped test', () => {
+    using files = project({
+      a: `${PASSES}; it('exits', () => process.exit(0))`,
+      b: '',
+      c: `${PASSES}; it('is wrong', { skip: '' }, () => { throw new Error('no') })`,
+    })
+    const { failures, results } = files.run()
+    assert.deepEqual([failures.length, results], [3, []])
   })
 
   it('do not run again after a wrong result, or a second timeout', () => {

@@ -1,6 +1,6 @@
 /** Runs the test files of a stage, several processes at once, and reports on them. */
 import { relative } from 'node:path'
-import { isAllowedSkip } from './allowed-skips.ts'
+import { isAllowedSkip, LACKS_SOURCES } from './allowed-skips.ts'
 import type { Progress } from './progress.ts'
 import { decide, type Job, type Limits, withRetry } from './schedule.ts'
 import { SHARED_PROCESS } from './shared-process.ts'
@@ -44,12 +44,20 @@ function errorsOf({ job, report }: Attempt): string {
   return `${nameOf(job)}\n${start < 0 ? report.slice(-FAILURE_CHARS_MAX) : report.slice(start, start + FAILURE_CHARS_MAX)}`
 }
 
+const seedIn = (report = ''): string | undefined => /\bBOREALIS_SEED=(\d+)/.exec(report)?.[1]
+
 /** @param report has the seed, if a test has printed one */
 function commandFor(paths: readonly string[], report: string): string {
-  const { BOREALIS_TEST_ALL: all, BOREALIS_SEED: given } = process.env
-  const seed = /\bBOREALIS_SEED=(\d+)/.exec(report)?.[1] ?? given
+  const { BOREALIS_TEST_ALL: all, BOREALIS_SEED: given, BOREALIS_SUITES: suites } = process.env
+  const seed = seedIn(report) ?? given
   const program = paths.length > 1 && relative(process.cwd(), SHARED_PROCESS)
-  const words = [all && 'BOREALIS_TEST_ALL=1', seed && `BOREALIS_SEED=${seed}`, 'node_modules/.bin/node', program]
+  const words = [
+    suites && `BOREALIS_SUITES=${suites}`,
+    all && 'BOREALIS_TEST_ALL=1',
+    seed && `BOREALIS_SEED=${seed}`,
+    'node_modules/.bin/node',
+    program,
+  ]
   return [...words.filter(Boolean), ...paths].join(' ')
 }
 
@@ -70,7 +78,7 @@ function outcomeOf(last: Attempt, first: Attempt | undefined, isStrict: boolean)
   return { tally, notes, failures: tally.failed > 0 ? failuresOf(last) : [] }
 }
 
-/** Starts jobs in the given order. One that fails only by timeouts runs once more, alone. */
+/** Starts jobs in the given order. One that fails only by timeouts runs once more, alone and with the same seed. */
 export async function runJobs(jobs: readonly Job[], options: RunOptions): Promise<Outcome> {
   const { progress } = options
   const outcomes: Outcome[] = []
@@ -100,9 +108,12 @@ export async function runJobs(jobs: readonly Job[], options: RunOptions): Promis
     }
     const outcome = outcomeOf(attempt, firstAttempts.get(job), options.isStrict)
     outcomes.push(outcome)
+    // The run may be interrupted before its summary.
+    for (const { command } of outcome.failures) console.log(`repeat: ${command}`)
     progress.note(keyOf(job), outcome.tally)
     const { passed, failed } = outcome.tally
-    if (passed > 0 && failed === 0 && attempt.skipped.every(isAllowedSkip)) options.onPass?.(job.paths, attempt.seconds)
+    const isComplete = attempt.skipped.every((line) => isAllowedSkip(line) && !LACKS_SOURCES.test(line))
+    if (passed > 0 && failed === 0 && isComplete) options.onPass?.(job.paths, attempt.seconds)
   }
 
   while (queue.length + running.size > 0) {
@@ -118,7 +129,10 @@ export async function runJobs(jobs: readonly Job[], options: RunOptions): Promis
     else
       running.set(
         job,
-        runProcess(job.paths, options.limitsOf(job)).then((result) => ({ ...result, job })),
+        runProcess(job.paths, options.limitsOf(job), seedIn(firstAttempts.get(job)?.report)).then((result) => ({
+          ...result,
+          job,
+        })),
       )
   }
 

@@ -31,7 +31,7 @@ interface Failure {
 const CONSEQUENCES = ['subtestsFailed', 'cancelledByParent']
 const isCause = ({ failureType = '' }: Failure): boolean => !CONSEQUENCES.includes(failureType)
 
-/** `until`, `AbortSignal.timeout` and Playwright throw a `TimeoutError`. A hook's failure wraps its cause. */
+/** `until` and Playwright throw a `TimeoutError`. A hook's failure wraps its cause. */
 function isTimeout(error: unknown): boolean {
   const { failureType, name, cause } = (error ?? {}) as Failure & { readonly name?: string }
   if (failureType === undefined) return name === 'TimeoutError'
@@ -69,7 +69,11 @@ async function* withoutTotals(events: AsyncIterable<TestEvent>): AsyncGenerator<
 }
 
 /** A suite that is skipped as a whole counts as one skipped test, because its tests are not reported. */
-export async function runProcess(paths: readonly string[], limits: ProcessLimits): Promise<ProcessResult> {
+export async function runProcess(
+  paths: readonly string[],
+  limits: ProcessLimits,
+  seed?: string,
+): Promise<ProcessResult> {
   const startedMs = performance.now()
   const stopped = new AbortController()
   const stop = (): void => stopped.abort()
@@ -77,9 +81,11 @@ export async function runProcess(paths: readonly string[], limits: ProcessLimits
   process.once('exit', stop)
   const limit = setTimeout(stop, limits.processMs)
   const program = paths.length === 1 ? { files: [...paths] } : { files: [SHARED_PROCESS], argv: [...paths] }
-  const events = run({ ...program, timeout: limits.testMs, signal: stopped.signal })
+  const env = { ...process.env, ...(seed && { BOREALIS_SEED: seed }) }
+  const events = run({ ...program, env, timeout: limits.testMs, signal: stopped.signal })
   let tally = ONE_FAILED
   let suitesSkipped = 0
+  let hasFinished = false
   const skipped: string[] = []
   const failures: Failure[] = []
   const failed: { name: string; file: string }[] = []
@@ -94,13 +100,15 @@ export async function runProcess(paths: readonly string[], limits: ProcessLimits
     if (event.details.type === 'suite') suitesSkipped++
   })
   events.on('test:summary', ({ file, counts, success }) => {
+    hasFinished ||= file !== undefined
     // The last summary has no file, and also counts a process that crashed.
     if (file !== undefined) return
     const failed = counts.tests - counts.passed - counts.skipped - counts.todo
-    // A hook or the body of a suite can fail without a failed test.
+    // A hook or a suite's body can fail without a failed test. Node also accepts an early exit, and failures of skipped tests.
+    const isClean = success && hasFinished && failures.length === 0
     tally = {
       passed: counts.passed,
-      failed: success ? failed : Math.max(failed, 1),
+      failed: isClean ? failed : Math.max(failed, 1),
       skipped: counts.skipped + counts.todo + suitesSkipped,
     }
   })
@@ -108,9 +116,10 @@ export async function runProcess(paths: readonly string[], limits: ProcessLimits
   clearTimeout(limit)
   process.removeListener('exit', stop)
   const wasStopped = stopped.signal.aborted
+  const ending = hasFinished ? '' : 'the process has no tests, or has exited before their end\n'
   return {
     tally: wasStopped ? { ...tally, failed: Math.max(tally.failed, 1) } : tally,
-    report: wasStopped ? `${report}the process was stopped after ${limits.processMs / 1000} s\n` : report,
+    report: wasStopped ? `${report}the process was stopped after ${limits.processMs / 1000} s\n` : report + ending,
     skipped,
     failed,
     hasTimedOut: isOnlyTimeouts(failures, wasStopped),

@@ -187,6 +187,7 @@ const { values } = parseArgs({
 const path = PATHS.find((each) => each === values.path) ?? assert.fail(`--path must be one of ${PATHS.join(', ')}`)
 const chosen = Object.entries(SUITES).flatMap(([name, suite]) => {
   const folder = values[name as 'django' | 'sqlalchemy' | 'sequelize']
+  if (folder === '') it(name, { skip: `needs --${name}` })
   return folder === '' ? [] : [{ name, suite, folder }]
 })
 const skip = chosen.length === 0 && 'needs --django, --sqlalchemy or --sequelize'
