@@ -171,8 +171,9 @@ export class Ledger<Client = void> implements Disposable, AsyncDisposable {
   }
 
   /** Waits for more acknowledgements, or until a client has ended with an error. */
-  commits(count = 20): Promise<void> {
-    return this.#untilMore(`${count} more commits`, count, () => this.acknowledged.size)
+  async commits(count = 20): Promise<void> {
+    await this.#untilMore(`${count} more commits`, count, () => this.acknowledged.size)
+    assert.notEqual(this.acknowledged.size, 0, this.errors[0]?.text)
   }
 
   /** Waits until each of these clients has done more work, or one has ended with an error. */
@@ -198,9 +199,16 @@ export class Ledger<Client = void> implements Disposable, AsyncDisposable {
     return until(sql, attempt, PATIENCE_MS, () => last)
   }
 
-  /** Checks the rows that a client sees, and the errors and reads of all. @returns as `checkIn` */
+  /** Checks the rows that a client sees, which count as committed from now on, and the errors and reads of all. @returns as `checkIn` */
   check(client: Client, guarantee?: Guarantee): Promise<number> {
-    return this.checkIn((sql) => this.query(client, sql), guarantee)
+    return this.checkIn(async (sql) => {
+      const rows = await this.query(client, sql)
+      const seen = new Set(rows.map(({ id }) => Number(id)))
+      for (const write of this.writes)
+        if (write.outcome === 'unknown' && seen.has(write.id))
+          Object.assign(write, { outcome: 'committed', settledMs: Date.now() })
+      return rows
+    }, guarantee)
   }
 
   /** @returns the number of rows that are lost as the guarantee allows. Later checks do not expect them */

@@ -30,6 +30,7 @@ export function ledgerProblems(
   guarantee: Guarantee = {},
 ): string[] {
   const { completeUntilMs = Number.POSITIVE_INFINITY } = guarantee
+  if (Number.isNaN(completeUntilMs)) return ['the announced time is invalid']
   const rows = Map.groupBy(ids, (id) => id)
   const problems: string[] = []
   for (const [id, { length }] of rows) {

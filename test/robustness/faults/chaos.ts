@@ -137,6 +137,7 @@ export const chaos = (defaultMs: number): Fault<OneCluster, ChaosRecord> => ({
     const elapsed = Promise.withResolvers<void>()
     let status = await home.status()
     let isHealed = false
+    let succeeded = 0
 
     /** @param random belongs to this event, so that skipping it does not change the later ones */
     async function begin(name: string, random: Random): Promise<void> {
@@ -148,7 +149,10 @@ export const chaos = (defaultMs: number): Fault<OneCluster, ChaosRecord> => ({
       const draw = { home, random, status, instance, zone: random.pick(ZONES), zoneMs: random.between(100, 5000) }
       console.log(`${new Date().toISOString()} ${name} (${instance.role} ${instance.name}, zone ${draw.zone})`)
       locks.add(lock)
-      const struck = Promise.try(strike, draw).catch((error) => console.log(`${name}: ${error}`))
+      const struck = Promise.try(strike, draw).then(
+        () => succeeded++,
+        (error) => console.log(`${name}: ${error}`),
+      )
       strikes.push(struck.finally(() => locks.delete(lock)))
     }
 
@@ -156,7 +160,7 @@ export const chaos = (defaultMs: number): Fault<OneCluster, ChaosRecord> => ({
       for (; !isHealed; await pause(choices.below(2000))) {
         await begin(choices.weighted(WEIGHTS), choices.fork('event'))
         if (choices.chance(CALM_CHANCE)) await Promise.all(calms.map((wait) => wait()))
-        if (performance.now() > endMs && strikes.length >= EVENTS_MIN) elapsed.resolve()
+        if (performance.now() > endMs && succeeded >= EVENTS_MIN) elapsed.resolve()
       }
     }
     const ended = repeat()

@@ -18,6 +18,7 @@ interface StoppedRegion {
   resume(): void
 }
 
+/** Returns false if it has found no victim. */
 type Strike = (region: StoppedRegion) => unknown
 
 const POLL_MS = 50
@@ -44,7 +45,8 @@ export const atFailpoints = (name: string, failpoints: readonly string[], strike
         strikes.push(strike({ home, pid: Number(stopped.split('-')[1]), writers, resume }))
         await Promise.race([resumed.promise, strikes.at(-1)])
       }
-      await Promise.all(strikes)
+      const hits = await Promise.all(strikes)
+      assert.ok(hits.length === 0 || hits.some((hit) => hit !== false), 'no strike has found a victim')
     }
     for (const failpoint of failpoints) writeFileSync(join(directory, failpoint), '')
     const ended = Promise.all([watchWriters(), strikeAtEach()])
@@ -70,8 +72,11 @@ export const killRegion: Strike = async ({ home, pid, resume }) => {
 export const killWriter =
   (cluster: RegExp): Strike =>
   ({ writers, resume }) => {
-    for (const writer of writers) if (cluster.test(writer.cluster)) signalAll(instanceProcesses(writer), 'SIGKILL')
+    const victims = writers.filter((writer) => cluster.test(writer.cluster)).flatMap(instanceProcesses)
+    signalAll(victims, 'SIGKILL')
     resume()
+    // A writer may still be down from the previous failpoint.
+    return victims.length > 0
   }
 
 /** Clients commit for the first of these times before the region continues. It must then wait out the second. */
