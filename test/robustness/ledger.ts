@@ -173,7 +173,7 @@ export class Ledger<Client = void> implements Disposable, AsyncDisposable {
   /** Waits for more acknowledgements, or until a client has ended with an error. */
   async commits(count = 20): Promise<void> {
     await this.#untilMore(`${count} more commits`, count, () => this.acknowledged.size)
-    assert.notEqual(this.acknowledged.size, 0, this.errors[0]?.text)
+    assert.notEqual(this.acknowledged.size, 0, `${this.errors[0]?.text}`)
   }
 
   /** Waits until each of these clients has done more work, or one has ended with an error. */

@@ -45,7 +45,11 @@ export class ThreeHosts implements Topology {
     const { run } = await this.hosts[0].home.writer()
     const status = await this.region.grow(this.hosts.slice(1))
     const events = this.hosts[0].home.logs().match(/^.* instance demo-1: .*$/gm)
-    assert.deepEqual([writerOf(status).name, writerOf(status).run], ['demo-1', run], events?.join('\n'))
+    assert.deepEqual(
+      [writerOf(status).name, writerOf(status).run],
+      ['demo-1', run],
+      `the writer has restarted: ${events}`,
+    )
     assert.deepEqual(
       status.machines.map(({ name, zone, manager, storageNodes }) => [name, zone, manager !== null, storageNodes]),
       [

@@ -29,6 +29,7 @@ import {
   statementIdOf,
 } from '../wire/statement-commands.ts'
 import { clientError } from './client-errors.ts'
+import { subjectOf } from './destination.ts'
 import { opaqueStatement } from './query-analysis.ts'
 import { substitutionsOf } from './replay.ts'
 import { encodeRequest, type Request } from './request.ts'
@@ -164,7 +165,9 @@ export class Relay implements PacketObserver {
   /** Consumes only whole packets. */
   #replaceTlsRows(bytes: Buffer, start: number, end: number, status: TlsStatus): number {
     const { exchange } = this.server
-    const ofServer = tlsStatusOf(this.server.socket)
+    // A user's value may equal the server's cipher.
+    const isMixed = subjectOf(this.request, this.#state).analysis.statements.some((each) => each.status?.isMixed)
+    const ofServer: TlsStatus = isMixed ? new Map() : tlsStatusOf(this.server.socket)
     let at = start
     while (end - at >= HEADER_BYTES && !exchange.responses.isComplete) {
       const [next, rows] = [at + HEADER_BYTES + payloadBytes(bytes, at), this.#rows]

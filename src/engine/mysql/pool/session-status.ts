@@ -7,6 +7,10 @@ import { encodeString, stringEnd } from '../wire/messages.ts'
 export const COUNTERS_PIN = 'session status counters'
 
 export interface StatusRead {
+  /** Whether it names no system schema, and so may read a user's table. */
+  readonly isUnqualified: boolean
+  /** Whether its rows can also have values of other tables. */
+  readonly isMixed: boolean
   readonly hasCounters: boolean
   /** Whether it asks for the cost of the previous query. */
   readonly namesLastQuery: boolean
@@ -22,6 +26,7 @@ const COUNTERS =
   secondary_engine_ select_ slow_queries sort_ table_open_cache_`.split(/\s+/)
 /** The tokens of a filter that only lists names or patterns. */
 const LISTS_NAMES = /^(?:WHERE|`?VARIABLE_NAME`?|LIKE|IN|OR|ORDER|BY|LIMIT|\d+|[=(),])$/i
+const MIXES_TABLES = / (?:JOIN|SELECT|TABLE) | FROM (?:(?!WHERE )\S+ ){1,6},/
 const PLAIN_SELECT = /^SELECT (?:`?VARIABLE_NAME`? , )?`?VARIABLE_VALUE`? (?:AS \S+ )?FROM\b[^(]*$/i
 
 function mayMatchCounter({ source }: Token): boolean {
@@ -42,13 +47,19 @@ export function findStatusRead(tokens: readonly Token[], head: string): StatusRe
   const isList =
     filter.some(({ kind }) => kind === 'text') &&
     filter.every(({ kind, source }) => kind === 'text' || LISTS_NAMES.test(source))
+  const isMixed = MIXES_TABLES.test(tokens.map(({ source }) => source).join(' '))
   return {
+    isUnqualified: !isShow && !has(/^`?performance_schema\b/i),
+    isMixed,
     hasCounters: !isList || filter.some((token) => token.kind === 'text' && mayMatchCounter(token)),
     namesLastQuery: has(/last\\?_query/i),
     evaluatesTls: has(/ssl|tls/i) && has(/^(?:\w*\.|`)?(?:variable_)?value`?$/i),
-    isPlain: isList && PLAIN_SELECT.test(beginning.join(' ')),
+    isPlain: isList && !isMixed && PLAIN_SELECT.test(beginning.join(' ')),
   }
 }
+
+export const readsStatusIn = (schema: string | null, read: StatusRead | undefined): boolean =>
+  read !== undefined && (!read.isUnqualified || schema === 'performance_schema')
 
 /** The values of the status variables that describe a client's own connection. */
 export type TlsStatus = ReadonlyMap<string, string>

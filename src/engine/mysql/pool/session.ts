@@ -37,7 +37,7 @@ import { hasResponse, type Request, readRequest, soleAction } from './request.ts
 import type { Borrower, MysqlConnection } from './server-connection.ts'
 import { interrupt, isPoolId, type Killable, type SessionDirectory } from './session-directory.ts'
 import { type BinaryStatement, type InitialState, preparedBytes, SessionState } from './session-state.ts'
-import { tlsStatusOf } from './session-status.ts'
+import { readsStatusIn, tlsStatusOf } from './session-status.ts'
 
 /** The parts that all sessions of a process share. */
 export interface SharedServices {
@@ -288,7 +288,9 @@ export class Session implements PooledSession, Borrower, Killable {
     const dispatcher = this.#dispatcher
     const catalog = request.isPartial ? dispatcher.catalogOf(server) : undefined
     const { statements } = subjectOf(request, this.#state).analysis
-    const readsStatus = request.type !== COMMAND.prepare && statements.some(({ status }) => status !== undefined)
+    const { schema } = request.statement?.context ?? this.#state
+    const readsStatus =
+      request.type !== COMMAND.prepare && statements.some(({ status }) => readsStatusIn(schema, status))
     const tlsStatus = readsStatus ? tlsStatusOf(this.#socket) : undefined
     if (tlsStatus !== undefined) admitStatusReads(statements, this.#state, server, tlsStatus)
     const relay = new Relay(request, this.#state, server, this.#channel, this.#capabilities, catalog)

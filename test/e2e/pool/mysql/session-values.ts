@@ -165,13 +165,24 @@ export function sessionValueTests(servers: Servers): void {
     })
 
     it('shows no TLS to a client without it, in rows of any shape', async () => {
-      const options = { database: 'performance_schema' }
+      await servers.admin(
+        "CREATE USER monitor IDENTIFIED BY 'secret'",
+        'GRANT SELECT ON performance_schema.* TO monitor',
+      )
+      const options = { user: 'monitor', database: 'performance_schema' }
       const [direct, client] = [await servers.connect(options, 'direct'), await servers.connect(options)]
       for (const columns of ['variable_value', '*', '1, s.*'])
         for (const name of ['Ssl_version', 'Ssl_cipher']) {
           const sql = `SELECT ${columns} FROM session_status s WHERE variable_name = ?`
           assert.deepEqual((await client.execute(sql, [name]))[0], (await direct.execute(sql, [name]))[0])
         }
+    })
+
+    it("leaves the rows of a user's table named session_status alone", async () => {
+      const client = await servers.connect()
+      await client.query("CREATE TEMPORARY TABLE session_status SELECT 'Ssl_version' variable_name, 'TLSv1.3' v")
+      for (const rest of ["WHERE variable_name = 'Ssl_version'", 'own JOIN performance_schema.session_status LIMIT 1'])
+        assert.equal(await scalar(client, `SELECT v FROM session_status ${rest}`), 'TLSv1.3')
     })
 
     it("counts only the session's statements between two readings of its counters", async () => {
