@@ -36,7 +36,7 @@ const LOCK_USE = {
   text: /\b(?:(?:get|release|is_free|is_used)_lock|release_all_locks)\b/i,
   flags: EFFECT.takesLocks | EFFECT.releasesLocks,
 }
-/** Those that depend on user variables or named locks. */
+/** The text and the effects that depend on user variables or named locks. */
 const STATE_USE = {
   text: new RegExp(`(?<!@)@(?!@)|${LOCK_USE.text.source}`, 'i'),
   flags: EFFECT.namesVariables | LOCK_USE.flags,
