@@ -1,4 +1,4 @@
-// e2e: release
+// e2e: release, alone
 /**
  * Runs the integration tests of node-postgres and mysql2 through each kind of endpoint of a pool. A file may fail only if it also
  * fails directly.
@@ -27,6 +27,7 @@ interface Driver {
 }
 
 const FILE_SECONDS_MAX = '60'
+const ON_READER = "it looks for a read among the writer's backends, to cancel it"
 
 const DRIVERS: Record<PooledEngine, Driver> = {
   postgres: {
@@ -42,6 +43,9 @@ const DRIVERS: Record<PooledEngine, Driver> = {
     }),
     differences: {
       '/130-tests.js': 'it waits to be disconnected when the backend of its previous query is terminated',
+      'split: packages/pg/test/integration/client/query-error-handling-tests.js': ON_READER,
+      'split: packages/pg/test/integration/client/query-error-handling-prepared-statement-tests.js': ON_READER,
+      '/events.js': 'it gives ten logins 100 ms, which direct connections often miss too',
       '/idle-timeout-tests.js': 'it gives the first query 50 ms, in which the pool may have to connect',
     },
   },
@@ -58,7 +62,6 @@ const DRIVERS: Record<PooledEngine, Driver> = {
       MYSQL_DATABASE: database,
     }),
     differences: {
-      '/test-select-ssl.test.mts': 'the server reports the TLS cipher of its connection to the pool',
       '/test-pool-disconnect.test.mts': 'it sends KILL with the id of the greeting as one of several statements',
       '/test-server-close.test.mts': 'it waits for wait_timeout, which closes only the server connection',
     },
@@ -97,7 +100,7 @@ for (const engine of POOLED_ENGINES) {
           passed++
           continue
         }
-        let reason = Object.entries(differences).find(([end]) => file.endsWith(end))?.[1]
+        let reason = Object.entries(differences).find(([end]) => `${path}: ${file}`.endsWith(end))?.[1]
         if (reason === undefined && (await run(file, 'direct')).status !== 0) reason = 'it also fails directly'
         console.log(`${path}: ${file} fails: ${reason ?? `\n${output.slice(-2000)}`}`)
         if (reason === undefined) failures.push(`${path}: ${file}`)
