@@ -198,6 +198,12 @@ export function testMysqlS3(instance: () => MysqlInstance): void {
       assert.equal(output, '1\taurora_version()')
     })
 
+    it('ignore the quoting that a procedure has set for itself', async () => {
+      await run(String.raw`CREATE PROCEDURE s3.strict() SET sql_mode = 'NO_BACKSLASH_ESCAPES'; CALL s3.strict();
+        SELECT 1 AS a, 2 AS b INTO OUTFILE S3 's3://files/out/tabs' FORMAT TEXT HEADER FIELDS TERMINATED BY '\t'`)
+      assert.equal(await readFile(join(folder, 'files/out/tabs.part_00000'), 'utf8'), 'a\tb\n1\t2\n')
+    })
+
     it('convert text in CSV to the character set, also beside binary columns', async () => {
       await run(`SELECT 1.5, _latin1 X'e9', BINARY 'b', NULL
         INTO OUTFILE S3 's3://files/out/mixed' CHARACTER SET utf8mb4 FORMAT CSV`)

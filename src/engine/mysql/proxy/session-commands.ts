@@ -1,6 +1,7 @@
 /** Commands that a hook runs in the session of a client, which does not see their responses. */
 import type { CommandHandler, SendCommand } from '../../interface/wire-protocol.ts'
 import { type ResponseKind, ResponseTracker } from '../wire/exchange.ts'
+import type { Quoting } from '../wire/lexer.ts'
 import {
   closeStatementPacket,
   ERROR,
@@ -60,6 +61,16 @@ export class SessionCommands {
     const payloads = new PacketReader().push(Buffer.concat([...chunks, last]))
     const { column = [], row = [] } = Object.groupBy(payloads, (payload) => responses.take(payload))
     return { first: packet(1, payloads[0]!), columns: column, rows: row, last }
+  }
+
+  /**
+   * Asks the parser, as the server's status flag stays wrong after a routine has set `sql_mode`.
+   * @returns the quoting, or the payload of the server's error
+   */
+  async quoting(): Promise<Quoting | Buffer> {
+    // With escapes, this is one string. Without them, a second column follows.
+    const described = await this.describe(Buffer.from(String.raw`SELECT '\', 0 -- '`))
+    return Buffer.isBuffer(described) ? described : { hasBackslashEscapes: described.columns.length === 1 }
   }
 
   /** Prepares a query and closes it. @returns its column definitions, or the payload of the server's error */

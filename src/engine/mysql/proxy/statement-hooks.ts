@@ -6,11 +6,11 @@
 import type { CommandHook } from '../../interface/wire-protocol.ts'
 import { mapColumns } from '../wire/exchange.ts'
 import type { Quoting } from '../wire/lexer.ts'
-import { COMMAND, type Command, renameColumn, replaceText } from '../wire/messages.ts'
+import { COMMAND, type Command, packet, renameColumn, replaceText } from '../wire/messages.ts'
 import { injectFault } from './fault-commands.ts'
 import type { RegionCalls } from './region-calls.ts'
 import { runS3Statement, type S3Dependencies } from './s3-commands.ts'
-import { respondWith } from './session-commands.ts'
+import { respondWith, SessionCommands } from './session-commands.ts'
 import { refusal, syntaxError } from './statement-errors.ts'
 import { accountStatementProblem } from './statements/account-statement.ts'
 import { mayBeAuroraStatement, parseAuroraStatement } from './statements/aurora-statement.ts'
@@ -58,11 +58,18 @@ const queryText = ({ type, length, text }: Command): string =>
   type === COMMAND.query && length <= STATEMENT_BYTES_MAX ? (text ?? '') : ''
 
 export const s3Hook =
-  ({ capabilities, connectionId }: SessionFacts, s3: S3Dependencies, quoting: Quoting): CommandHook<Command> =>
+  ({ capabilities, connectionId }: SessionFacts, s3: S3Dependencies, reported: Quoting): CommandHook<Command> =>
   (command) => {
     const text = queryText(command)
-    const statement = /s3/i.test(text) ? parseS3Statement(text, quoting) : undefined
-    return statement && respondWith(capabilities, (session) => runS3Statement(session, statement, connectionId, s3))
+    if (!/s3/i.test(text)) return undefined
+    if (![true, false].some((hasBackslashEscapes) => parseS3Statement(text, { hasBackslashEscapes }))) return undefined
+    return async (original, send) => {
+      const session = new SessionCommands(send, capabilities)
+      const quoting = text.includes('\\') ? await session.quoting() : reported
+      if (Buffer.isBuffer(quoting)) return packet(1, quoting)
+      const statement = parseS3Statement(text, quoting)
+      return statement ? packet(1, await runS3Statement(session, statement, connectionId, s3)) : send(original)
+    }
   }
 
 /** Handles `CREATE USER` and `ALTER USER` for accounts that log in with IAM tokens. */
