@@ -19,7 +19,7 @@ import { standInFor } from './substitutions.ts'
 
 export const SERVER_ID_PIN = 'CONNECTION_ID(), which a stored program or a long statement uses'
 const COUNTS = EFFECT.readsRowCount | EFFECT.readsFoundRows
-const VALUES = COUNTS | EFFECT.readsConnectionId
+const VALUES = COUNTS | EFFECT.readsConnectionId | EFFECT.readsTls
 const WARNING_COUNT = /@@(?:\w+\.)?(?:warning|error)_count\b/i
 
 /** The statements that leave a row count. Only a change of a table leaves a higher one. */
@@ -94,6 +94,11 @@ export function admitValues(
   hasCounts: boolean,
   mayRestore = true,
 ): string | undefined {
+  if (flags & EFFECT.readsTls)
+    throw clientError(
+      'Unsupported',
+      "A stored program or view would see the TLS of the proxy's own connection: use SHOW STATUS LIKE, or name other variables in it",
+    )
   const lacking = hasCounts ? (state.foundRows.isOnServer ? 0 : EFFECT.readsFoundRows) : COUNTS
   const needsCounts = (flags & lacking) !== 0
   const setter =

@@ -178,6 +178,22 @@ export function sessionValueTests(servers: Servers): void {
         }
     })
 
+    it("refuses programs that would see the proxy's TLS, and pins for those that read counters", async (t) => {
+      await servers.admin(
+        'CREATE VIEW shop.own_status AS SELECT * FROM performance_schema.session_status',
+        "CREATE PROCEDURE shop.own_cipher() SHOW STATUS LIKE 'Ssl_cipher'",
+        "CREATE PROCEDURE shop.own_reads() SHOW STATUS LIKE 'Handler_read%'",
+      )
+      t.after(() =>
+        servers.admin('DROP VIEW shop.own_status', 'DROP PROCEDURE shop.own_cipher', 'DROP PROCEDURE shop.own_reads'),
+      )
+      for (const route of ROUTES.slice(1))
+        for (const sql of ['TABLE own_status', 'CALL own_cipher()'])
+          await assert.rejects((await servers.connect({}, route)).query(sql), { errno: 1235 }, `${route}: ${sql}`)
+      await (await servers.connect()).query('CALL own_reads()')
+      await until('the session is pinned', async () => (await servers.pinned()) === 1)
+    })
+
     it("leaves the rows of a user's table named session_status alone", async () => {
       const client = await servers.connect()
       await client.query("CREATE TEMPORARY TABLE session_status SELECT 'Ssl_version' variable_name, 'TLSv1.3' v")
