@@ -14,10 +14,9 @@ import { homeAt } from '../../../src/host/home/home.ts'
 import { loginToken } from '../../support/api/login-token.ts'
 import { installProblem } from '../../support/engines/install-problem.ts'
 import { engineHome, installed } from '../../support/engines/postgres-instance.ts'
-import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { until } from '../../support/harness/waiting.ts'
 import { HostsRegion, type RegionHost, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
-import { networkProblem } from '../../support/hosts/network.ts'
+import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
 
 /** From Debian, as the builds from npm have no LDAP. */
 const EngineVersion = '17.12'
@@ -28,7 +27,7 @@ const ROWS = 30_000
 
 const authorityOf = ({ home }: RegionHost): string => readFileSync(join(home.root, 'authority.crt'), 'utf8')
 
-it('every host serves clients', { skip: whyNoMount() ?? (await networkProblem()) }, async (t) => {
+it('every host serves clients', { skip: await hostsProblem() }, async (t) => {
   try {
     await installed(EngineVersion)
   } catch (error) {

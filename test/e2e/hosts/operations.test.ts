@@ -5,13 +5,10 @@ import { chmodSync, cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, syml
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, afterEach, before, describe, it } from 'node:test'
-import type { RegionStatus } from '../../../src/region/status/region-status.ts'
-import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { until } from '../../support/harness/waiting.ts'
 import { type HostsLedger, startLedger } from '../../support/hosts/hosts-ledger.ts'
 import { isComplete, type RegionHost, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
-import { suiteHosts } from '../../support/hosts/loaded-hosts.ts'
-import { networkProblem } from '../../support/hosts/network.ts'
+import { hostsProblem, suiteHosts, writerOf } from '../../support/hosts/loaded-hosts.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
 const NEXT_VERSION = '999.0.0'
@@ -31,9 +28,7 @@ function createNextBuild(folder: string): void {
   patch('package.json', /(?<="version": ")[^"]+/, () => NEXT_VERSION)
 }
 
-const writerOf = ({ instances }: RegionStatus) => instances.find(({ role }) => role === 'writer')!
-
-describe('running three hosts', { skip: whyNoMount() ?? (await networkProblem()) }, async () => {
+describe('running three hosts', { skip: await hostsProblem() }, async () => {
   let folder: string
   const region = await suiteHosts(3)
   let ledger: HostsLedger

@@ -2,10 +2,10 @@
 /** Planned changes on three hosts, with clients in the pool of each. A fourth machine has the other region of a global cluster. */
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it, type TestContext } from 'node:test'
+import { DeployedCluster } from '../../support/blue-green/deployed-cluster.ts'
 import { HostsRegion, isComplete, type RegionHost } from '../../support/hosts/hosts-region.ts'
 import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
 import { apiOf } from '../../support/hosts/outside-machine.ts'
-import { LedgerCluster } from '../../support/pool/ledger-cluster.ts'
 import { PooledClients } from '../../support/pool/pooled-clients.ts'
 import { PooledCluster } from '../../support/pool/pooled-cluster.ts'
 import { DRIVERS, suiteOptions } from '../../support/pool/pooled-drivers.ts'
@@ -17,9 +17,9 @@ for (const driver of DRIVERS)
   describe(`pools for ${driver.engine} on three hosts`, { skip: problem || suiteOptions(driver).skip }, () => {
     let region: HostsRegion
     let members: readonly RegionHost[]
-    let shop: LedgerCluster
+    let shop: DeployedCluster
     const shopAt = async (host: RegionHost, name = 'shop') =>
-      new LedgerCluster(new PooledCluster(host.home, name, driver.engine, await apiOf(host)), driver, host.machine)
+      new DeployedCluster(new PooledCluster(host.home, name, driver.engine, await apiOf(host)), driver, host.machine)
     const complete = () => region.host(1).statusWhen('the region is complete', isComplete)
     const activeManager = async () =>
       region.host((await complete()).machines.find(({ manager }) => manager === 'active')?.name)
@@ -31,7 +31,7 @@ for (const driver of DRIVERS)
       await region.host(1).borealis('failure-detection', 'shared')
       await region.grow(members.slice(1))
       shop = await shopAt(region.host(1))
-      await shop.create(1)
+      await shop.create(1, { DBClusterParameterGroupName: await shop.createGroup('from') })
       await shop.createProxy()
     })
     afterEach((t) => (t as TestContext).passed || console.log(region.logs()))
@@ -63,6 +63,24 @@ for (const driver of DRIVERS)
         t.diagnostic(await ledger.across(() => restart(stopped)))
         await shop.check(ledger)
       })
+
+    it('give no error in a blue/green switchover between hosts, and in the switchback', async (t) => {
+      const remote = await shopAt(region.host(3))
+      using direct = remote.startLedger()
+      await shop.deploy()
+      await shop.following()
+      await shop.failOver()
+      const { machine } = await shop.instance('writer')
+      using pooled = new PooledClients(driver)
+      await remote.load(pooled)
+      t.diagnostic(await pooled.across(() => shop.switchOver()))
+      assert.notEqual((await shop.instance('writer')).machine, machine)
+      t.diagnostic(await pooled.across(() => region.host(3).borealis('blue-green', 'switchback', 'shop')))
+      await region.host(3).borealis('blue-green', 'delete', 'shop', '--delete-green')
+      await shop.assertClean('shop')
+      await shop.check(pooled)
+      await shop.checkOrders(direct)
+    })
 
     it('forward writes to another region from every host, also under the next manager', async () => {
       const [east, west] = [region.host(1), region.host(4)]

@@ -5,12 +5,11 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { it } from 'node:test'
-import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { until } from '../../support/harness/waiting.ts'
 import { HostsRegion, type RegionHost, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
-import { networkProblem } from '../../support/hosts/network.ts'
+import { hostsProblem } from '../../support/hosts/loaded-hosts.ts'
 
-it('URLs and backups survive the restart of a host', { skip: whyNoMount() ?? (await networkProblem()) }, async (t) => {
+it('URLs and backups survive the restart of a host', { skip: await hostsProblem() }, async (t) => {
   const store = mkdtempSync(join(tmpdir(), 'borealis-store-'))
   t.after(() => rmSync(store, { recursive: true }))
   await using region = await HostsRegion.create(3)

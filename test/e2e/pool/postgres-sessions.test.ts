@@ -500,7 +500,7 @@ describe('a restart of the server', () => {
     const write = 'INSERT INTO t (n) VALUES (6); COMMIT; SELECT pg_sleep(600)'
     const written = outcome(writing, write)
     await until('it has committed', async () => (await asSuperuser('SELECT FROM t WHERE n = 6')).length > 0)
-    await servers.writer.crash()
+    await servers.writer.kill()
     assert.equal(await written, '08006')
     const resumed = outcome(idle, 'SHOW work_mem', 'prepared')
     await servers.writer.start()

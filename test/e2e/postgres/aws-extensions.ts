@@ -1,10 +1,9 @@
 /** Tests of AWS's extensions in an engine without a region: `ServiceCalls` answers in this process. */
 
 import assert from 'node:assert/strict'
-import { mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises'
+import { readdir, readFile, stat, symlink, writeFile } from 'node:fs/promises'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { gzipSync } from 'node:zlib'
@@ -16,28 +15,16 @@ import { TransferFile } from '../../../src/host/transfers/transfer-file.ts'
 import { accessKeys, accountDatabase } from '../../../src/records/accounts/account.ts'
 import { addAssociatedRole, removeAssociatedRole } from '../../../src/records/resources/associated-roles.ts'
 import { ServiceCalls } from '../../../src/services/engine-calls/service-calls.ts'
-import { putIdentity } from '../../../src/services/iam/identity-records.ts'
 import type { PostgresInstance } from '../../support/engines/postgres-instance.ts'
-import { FakeRegion } from '../../support/fakes/fake-region.ts'
-import { S3_CREDENTIALS, S3Server } from '../../support/fakes/s3-server.ts'
+import type { S3Server } from '../../support/fakes/s3-server.ts'
+import { CLUSTER, startServices } from '../../support/fakes/service-region.ts'
 import { testImports } from './import-comparison.ts'
-
-const CLUSTER = 'cluster-TEST'
-const POLICY = {
-  Version: '2012-10-17',
-  Statement: [
-    { Effect: 'Allow', Action: ['s3:GetObject', 's3:PutObject'], Resource: '*' },
-    { Effect: 'Deny', Action: 's3:*', Resource: 'arn:aws:s3:::files/private/*' },
-    { Effect: 'Allow', Action: 'lambda:InvokeFunction', Resource: '*' },
-  ],
-}
 
 /** @param instance a running engine with Aurora's functions */
 export function testAwsExtensions(instance: () => PostgresInstance): void {
   describe("AWS's extensions", () => {
-    let region: FakeRegion
+    const resources = new AsyncDisposableStack()
     let plane: RegionControl
-    const earlier = { ...process.env }
     let folder: string
     let s3: S3Server
     let functions: Server
@@ -46,11 +33,8 @@ export function testAwsExtensions(instance: () => PostgresInstance): void {
     const role = (feature: string) => ({ arn: `arn:aws:iam::${plane.account}:role/shop`, feature })
 
     before(async () => {
-      region = await FakeRegion.start()
-      plane = region.control
-      folder = await mkdtemp(join(tmpdir(), 'borealis-buckets-'))
-      await mkdir(join(folder, 'files', 'private'), { recursive: true })
-      s3 = await S3Server.start()
+      const features = ['s3Import', 's3Export', 'Lambda']
+      ;({ plane, folder, s3 } = await startServices(resources, 'lambda:InvokeFunction', features))
       functions = createServer(async (request, response) => {
         const chunks = await Array.fromAsync(request)
         const payload = JSON.parse(Buffer.concat(chunks).toString())
@@ -60,18 +44,6 @@ export function testAwsExtensions(instance: () => PostgresInstance): void {
       const url = `http://127.0.0.1:${(functions.address() as AddressInfo).port}/run`
       const list = { resize: url, upper: ['/usr/bin/tr', 'a-z', 'A-Z'], slow: ['/bin/sleep', '60'] }
       await writeFile(join(folder, 'functions.json'), JSON.stringify(list))
-      process.env.BOREALIS_BUCKETS = `${folder}, ${s3.location}`
-      process.env.BOREALIS_FUNCTIONS = join(folder, 'functions.json')
-      process.env.AWS_ACCESS_KEY_ID = S3_CREDENTIALS.accessKeyId
-      process.env.AWS_SECRET_ACCESS_KEY = S3_CREDENTIALS.secretAccessKey
-
-      putIdentity(accountDatabase(plane.database, undefined), {
-        ...{ kind: 'role', name: 'shop', id: 'AROATEST', path: '/', createdMs: 0, attached: [] },
-        inline: { all: JSON.stringify(POLICY) },
-        role: { trust: '{}', description: '', maxSessionSeconds: 3600 },
-      })
-      for (const feature of ['s3Import', 's3Export', 'Lambda'])
-        addAssociatedRole(accountDatabase(plane.database, undefined), CLUSTER, role(feature))
       const { run } = instance().place.folders
       const calls = new ServiceCalls({
         identities: plane.security.identities,
@@ -101,12 +73,7 @@ export function testAwsExtensions(instance: () => PostgresInstance): void {
       await client?.end()
       mailbox?.close()
       functions?.close()
-      await s3?.[Symbol.asyncDispose]()
-      await region?.[Symbol.asyncDispose]()
-      for (const name of ['BOREALIS_BUCKETS', 'BOREALIS_FUNCTIONS', 'AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'])
-        if (earlier[name] === undefined) delete process.env[name]
-        else process.env[name] = earlier[name]
-      await rm(folder, { recursive: true })
+      await resources.disposeAsync()
     })
 
     const row = async (statement: string, values: unknown[] = []) => (await client.query(statement, values)).rows[0]

@@ -6,16 +6,15 @@ import { Random } from '../../../sim/random.ts'
 import { encodeCall, encodeResult } from '../../../src/protocol/call-message.ts'
 import { preamble } from '../../../src/protocol/framing.ts'
 import type { GroupConfig } from '../../../src/protocol/group.ts'
-import { blockNumber, groupIndex, lsn, type VolumeId, volumeId } from '../../../src/protocol/lsn.ts'
+import { blockNumber, groupIndex, lsn, volumeId } from '../../../src/protocol/lsn.ts'
 import { encodeRead, MessageType } from '../../../src/protocol/message.ts'
 import { readGroup } from '../../../src/volume/records/registry-cells.ts'
-import type { Fleet } from '../../../src/volume/tcp-fleet.ts'
 import type { VolumeWriter } from '../../../src/volume/writing/writer.ts'
 import { printedSeed } from '../../support/harness/waiting.ts'
-import { Ledger, LedgerWriter } from '../../support/storage/ledger.ts'
+import { LedgerWriter } from '../../support/storage/ledger.ts'
 import { checkCopies, checkLedger } from '../../support/storage/ledger-check.ts'
 import { LEDGER_GEOMETRY, type LedgerImage, writtenBy } from '../../support/storage/ledger-image.ts'
-import { ProcessFleet } from '../../support/storage/process-fleet.ts'
+import { startLedgerVolume } from '../../support/storage/ledger-volume.ts'
 import { RawConnection } from './raw-connection.ts'
 
 const GARBAGE_FRAMES = 200
@@ -23,22 +22,15 @@ const GARBAGE_FRAMES = 200
 const ANSWERED_MAX = 5000
 const U32_MAX = 0xffff_ffff
 
-describe('a node that receives invalid input', () => {
+describe('a node that receives invalid input', async () => {
   const random = new Random(printedSeed('bad input'))
-  let fleet: ProcessFleet
-  let client: Fleet
-  let volume: VolumeId
-  let ledger: Ledger
+  const { fleet, client, volume, ledger } = await startLedgerVolume(random, 'zones')
   let image: LedgerImage
   let holder: VolumeWriter
   let config: GroupConfig
   let pids: readonly number[]
 
   before(async () => {
-    fleet = await ProcessFleet.start('zones')
-    client = fleet.client()
-    volume = await client.volumes.create(LEDGER_GEOMETRY)
-    ledger = new Ledger(random.u32())
     const writer = new LedgerWriter(ledger, fleet.registryPath, volume)
     await writer.opened()
     await writer.progress(200)
@@ -50,7 +42,7 @@ describe('a node that receives invalid input', () => {
     config = (await readGroup(client.dependencies.registry, record.placement, groupIndex(0))).record
     pids = fleet.processes.map(({ pid }) => pid)
   })
-  after(() => fleet?.stop())
+  after(() => fleet.stop())
 
   afterEach(async () => {
     assert.deepEqual(

@@ -6,14 +6,14 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { Random } from '../../../sim/random.ts'
-import { blockNumber, nodeId, type VolumeId } from '../../../src/protocol/lsn.ts'
-import type { Fleet } from '../../../src/volume/tcp-fleet.ts'
+import { blockNumber, nodeId } from '../../../src/protocol/lsn.ts'
 import type { VolumeWriter } from '../../../src/volume/writing/writer.ts'
 import { printedSeed, until } from '../../support/harness/waiting.ts'
-import { Ledger, LedgerWriter } from '../../support/storage/ledger.ts'
+import { LedgerWriter } from '../../support/storage/ledger.ts'
 import { checkCopies, checkLedger } from '../../support/storage/ledger-check.ts'
-import { LEDGER_GEOMETRY, type LedgerImage, writtenBy } from '../../support/storage/ledger-image.ts'
-import { type FleetProcess, ProcessFleet } from '../../support/storage/process-fleet.ts'
+import { type LedgerImage, writtenBy } from '../../support/storage/ledger-image.ts'
+import { startLedgerVolume } from '../../support/storage/ledger-volume.ts'
+import type { FleetProcess } from '../../support/storage/process-fleet.ts'
 import { CopyReader } from './copy-reader.ts'
 import { cutFile, deleteFile, flipByte, type NodeFileKind, nodeFiles, tearLog } from './disk-damage.ts'
 
@@ -23,24 +23,15 @@ const WRITE_MS_MAX = 120_000
 /** More rounds for log and layers, where the effect depends most on the position of the byte. */
 const ROUNDS = { log: 2, layer: 2, manifest: 1, volume: 1, identity: 1 } as const satisfies Record<NodeFileKind, number>
 
-describe('a node with damaged files', () => {
+describe('a node with damaged files', async () => {
   const random = new Random(printedSeed('disk damage'))
-  let fleet: ProcessFleet
-  let client: Fleet
-  let volume: VolumeId
-  let ledger: Ledger
+  const { fleet, client, volume, ledger } = await startLedgerVolume(random, 'nodes')
   let image: LedgerImage
   /** Keeps the volume open, like an idle database. */
   let holder: VolumeWriter
 
-  before(async () => {
-    fleet = await ProcessFleet.start('nodes')
-    client = fleet.client()
-    volume = await client.volumes.create(LEDGER_GEOMETRY)
-    ledger = new Ledger(random.u32())
-    await write(1500)
-  })
-  after(() => fleet?.stop())
+  before(() => write(1500))
+  after(() => fleet.stop())
 
   /** Writes to the volume, and then keeps it open. */
   async function write(count: number, meanwhile: () => Promise<void> = async () => {}): Promise<void> {

@@ -3,33 +3,24 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { Random } from '../../../sim/random.ts'
-import { nodeId, type VolumeId } from '../../../src/protocol/lsn.ts'
+import { nodeId } from '../../../src/protocol/lsn.ts'
 import { setNodeState } from '../../../src/volume/records/fleet-nodes.ts'
-import type { Fleet } from '../../../src/volume/tcp-fleet.ts'
 import { pause, printedSeed, until } from '../../support/harness/waiting.ts'
-import { Ledger, LedgerWriter } from '../../support/storage/ledger.ts'
+import { LedgerWriter } from '../../support/storage/ledger.ts'
 import { checkLedger } from '../../support/storage/ledger-check.ts'
 import { LedgerFollower } from '../../support/storage/ledger-follower.ts'
-import { LEDGER_GEOMETRY } from '../../support/storage/ledger-image.ts'
-import { ProcessFleet } from '../../support/storage/process-fleet.ts'
+import { startLedgerVolume } from '../../support/storage/ledger-volume.ts'
 
 const CHANGE_MS_MAX = 60_000
 const QUIET_MS = 500
 
-describe('replacing lost nodes', () => {
+describe('replacing lost nodes', async () => {
   const random = new Random(printedSeed('replace'))
-  let fleet: ProcessFleet
-  let client: Fleet
-  let volume: VolumeId
-  let ledger: Ledger
+  const { fleet, client, volume, ledger } = await startLedgerVolume(random, 'nodes')
   let writer: LedgerWriter
   let follower: LedgerFollower
 
   before(async () => {
-    fleet = await ProcessFleet.start('nodes')
-    client = fleet.client()
-    volume = await client.volumes.create(LEDGER_GEOMETRY)
-    ledger = new Ledger(random.u32())
     writer = new LedgerWriter(ledger, fleet.registryPath, volume)
     await writer.opened()
     await writer.progress(500)
@@ -37,7 +28,7 @@ describe('replacing lost nodes', () => {
   })
   after(async () => {
     await follower?.stop()
-    await fleet?.stop()
+    await fleet.stop()
   })
 
   async function lose(name: string): Promise<void> {

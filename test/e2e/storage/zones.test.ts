@@ -3,32 +3,25 @@
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
 import { Random } from '../../../sim/random.ts'
-import { blockNumber, type VolumeId } from '../../../src/protocol/lsn.ts'
-import type { Fleet } from '../../../src/volume/tcp-fleet.ts'
+import { blockNumber } from '../../../src/protocol/lsn.ts'
 import { printedSeed } from '../../support/harness/waiting.ts'
-import { Ledger, LedgerWriter } from '../../support/storage/ledger.ts'
+import { LedgerWriter } from '../../support/storage/ledger.ts'
 import { checkBlocks, checkLedger } from '../../support/storage/ledger-check.ts'
 import { LedgerFollower } from '../../support/storage/ledger-follower.ts'
-import { LEDGER_GEOMETRY, writtenBy } from '../../support/storage/ledger-image.ts'
-import { type FleetProcess, ProcessFleet } from '../../support/storage/process-fleet.ts'
+import { writtenBy } from '../../support/storage/ledger-image.ts'
+import { startLedgerVolume } from '../../support/storage/ledger-volume.ts'
+import type { FleetProcess } from '../../support/storage/process-fleet.ts'
 
-describe('the loss of a zone', () => {
+describe('the loss of a zone', async () => {
   const random = new Random(printedSeed('zones'))
   const zone = random.pick(['a', 'b', 'c'])
-  let fleet: ProcessFleet
-  let client: Fleet
-  let volume: VolumeId
-  let ledger: Ledger
+  const { fleet, client, volume, ledger } = await startLedgerVolume(random, 'nodes')
   let writer: LedgerWriter
   let follower: LedgerFollower
   let lost: FleetProcess[] = []
   let extra: FleetProcess
 
   before(async () => {
-    fleet = await ProcessFleet.start('nodes')
-    client = fleet.client()
-    volume = await client.volumes.create(LEDGER_GEOMETRY)
-    ledger = new Ledger(random.u32())
     writer = new LedgerWriter(ledger, fleet.registryPath, volume)
     await writer.opened()
     await writer.progress()
@@ -38,7 +31,7 @@ describe('the loss of a zone', () => {
   })
   after(async () => {
     await follower?.stop()
-    await fleet?.stop()
+    await fleet.stop()
   })
 
   /** Reads every block at the head and at an earlier LSN from the remaining nodes. */

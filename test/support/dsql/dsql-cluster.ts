@@ -202,7 +202,7 @@ export class DsqlCluster<Catalog extends CatalogHooks = CatalogHooks> implements
 
   async restartBase(): Promise<void> {
     this.base.close()
-    await this.baseServer.crash()
+    await this.baseServer.kill()
     await this.baseServer.start()
     await this.#startBase()
   }
@@ -284,7 +284,7 @@ export class DsqlCluster<Catalog extends CatalogHooks = CatalogHooks> implements
   /** Copies the files of the base while it is down, which gives the state of a branch: one that needs recovery. */
   async branchBase(count: number): Promise<PlainPostgres[]> {
     this.base.close()
-    await this.baseServer.crash()
+    await this.baseServer.kill()
     const servers = await Promise.all(
       Array.from({ length: count }, () => PlainPostgres.create(PROCESSOR_SETTINGS, this.baseServer)),
     )

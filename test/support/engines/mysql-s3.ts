@@ -2,30 +2,17 @@
 
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import type { RegionControl } from '../../../src/control/region-control.ts'
 import { MYSQL_PROXY } from '../../../src/engine/mysql/proxy/proxy-settings.ts'
 import { TransferFile } from '../../../src/host/transfers/transfer-file.ts'
-import { accountDatabase } from '../../../src/records/accounts/account.ts'
-import { addAssociatedRole } from '../../../src/records/resources/associated-roles.ts'
 import { ServiceCalls } from '../../../src/services/engine-calls/service-calls.ts'
-import { putIdentity } from '../../../src/services/iam/identity-records.ts'
-import { FakeRegion } from '../fakes/fake-region.ts'
-import { S3_CREDENTIALS, S3Server } from '../fakes/s3-server.ts'
+import type { S3Server } from '../fakes/s3-server.ts'
+import { CLUSTER, startServices } from '../fakes/service-region.ts'
 import { until } from '../harness/waiting.ts'
 import type { MysqlInstance } from './mysql-instance.ts'
-
-const CLUSTER = 'cluster-TEST'
-const POLICY = {
-  Version: '2012-10-17',
-  Statement: [
-    { Effect: 'Allow', Action: ['s3:GetObject', 's3:PutObject', 's3:ListBucket'], Resource: '*' },
-    { Effect: 'Deny', Action: 's3:*', Resource: 'arn:aws:s3:::files/private/*' },
-  ],
-}
 
 /** It is a child of the supervisor. */
 export const proxyOf = (supervisor: number): number =>
@@ -38,30 +25,14 @@ export const proxyOf = (supervisor: number): number =>
 /** @param instance a running server */
 export function testMysqlS3(instance: () => MysqlInstance): void {
   describe('statements for S3', () => {
-    let region: FakeRegion
+    const resources = new AsyncDisposableStack()
     let plane: RegionControl
-    const earlier = { ...process.env }
     let folder: string
     let s3: S3Server
 
     before(async () => {
-      region = await FakeRegion.start()
-      plane = region.control
-      folder = await mkdtemp(join(tmpdir(), 'borealis-buckets-'))
-      for (const name of ['private', 'many']) await mkdir(join(folder, 'files', name), { recursive: true })
-      s3 = await S3Server.start()
-      process.env.BOREALIS_BUCKETS = `${folder}, ${s3.location}`
-      process.env.AWS_ACCESS_KEY_ID = S3_CREDENTIALS.accessKeyId
-      process.env.AWS_SECRET_ACCESS_KEY = S3_CREDENTIALS.secretAccessKey
-      putIdentity(accountDatabase(plane.database, undefined), {
-        ...{ kind: 'role', name: 'shop', id: 'AROATEST', path: '/', createdMs: 0, attached: [] },
-        inline: { all: JSON.stringify(POLICY) },
-        role: { trust: '{}', description: '', maxSessionSeconds: 3600 },
-      })
-      addAssociatedRole(accountDatabase(plane.database, undefined), CLUSTER, {
-        arn: `arn:aws:iam::${plane.account}:role/shop`,
-        feature: '',
-      })
+      ;({ plane, folder, s3 } = await startServices(resources, 's3:ListBucket', ['']))
+      await mkdir(join(folder, 'files', 'many'))
       const mysql = instance()
       const calls = new ServiceCalls({
         identities: plane.security.identities,
@@ -80,12 +51,7 @@ export function testMysqlS3(instance: () => MysqlInstance): void {
     })
     after(async () => {
       await instance().engine.configure({ parameters: {} })
-      await s3?.[Symbol.asyncDispose]()
-      await region?.[Symbol.asyncDispose]()
-      for (const name of ['BOREALIS_BUCKETS', 'AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'])
-        if (earlier[name] === undefined) delete process.env[name]
-        else process.env[name] = earlier[name]
-      await rm(folder, { recursive: true })
+      await resources.disposeAsync()
     })
 
     const run = (statements: string, login = instance().master): Promise<string> =>

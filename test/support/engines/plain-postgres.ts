@@ -1,7 +1,5 @@
-/** A PostgreSQL server without Borealis, in a temporary folder. By default it listens only on its socket, and trusts every role. */
-import { type ChildProcess, execFile, spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { closeSync, openSync, readFileSync, rmSync } from 'node:fs'
+/** A plain server with Borealis's initial database. By default it listens only on its socket, and trusts every role. */
+import { execFile } from 'node:child_process'
 import { chmod, chown, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -11,9 +9,8 @@ import { BackendConnection } from '../../../src/dsql/processor/backend-connectio
 import { ensureTemplate } from '../../../src/engine/postgres/installation/template.ts'
 import { SUPERUSER } from '../../../src/engine/postgres/sql/role-names.ts'
 import { engineAccount } from '../../../src/system/process/account.ts'
-import { whenWeEnd } from '../harness/child-processes.ts'
-import { until } from '../harness/waiting.ts'
 import { installed } from './postgres-instance.ts'
+import { PostgresProcess } from './postgres-process.ts'
 
 type Settings = Readonly<Record<string, string>>
 
@@ -23,21 +20,14 @@ const SMALL: Settings = { shared_buffers: '32MB', max_connections: '100', dynami
 
 const run = promisify(execFile)
 
-export class PlainPostgres {
-  readonly folder: string
+export class PlainPostgres extends PostgresProcess {
   readonly address: PostgresAddress
   readonly #settings: Settings
-  readonly #forget: () => void
-  #process: ChildProcess | undefined
 
   private constructor(folder: string, settings: Settings) {
-    this.folder = folder
+    super(folder)
     this.address = { socketPath: join(folder, `.s.PGSQL.${PORT}`), superuser: SUPERUSER, database: 'postgres' }
     this.#settings = settings
-    this.#forget = whenWeEnd(() => {
-      this.#process?.kill('SIGQUIT')
-      rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
-    })
   }
 
   /** Starts a server with a new database, or with a copy of the files of a server that does not write meanwhile. */
@@ -69,55 +59,14 @@ export class PlainPostgres {
     return server
   }
 
-  get log(): string {
-    return readFileSync(join(this.folder, 'log'), 'utf8')
-  }
-
   async start(): Promise<void> {
-    const { folder } = this
-    const settings = {
-      ...SMALL,
-      listen_addresses: '',
-      ...this.#settings,
-      port: `${PORT}`,
-      unix_socket_directories: folder,
-    }
-    const options = Object.entries(settings).map(([name, value]) => `--${name}=${value}`)
+    const settings = { ...SMALL, listen_addresses: '', ...this.#settings, port: PORT }
     const { postgres } = await installed(VERSION)
-    const log = openSync(join(folder, 'log'), 'a')
-    const child = spawn(postgres, ['-D', join(folder, 'data'), ...options], {
-      ...engineAccount(),
-      cwd: folder,
-      env: {},
-      stdio: ['ignore', log, log],
-    })
-    closeSync(log)
-    this.#process = child
-    await until('PostgreSQL accepts connections', async () => {
-      if (child.exitCode !== null) throw new Error(`PostgreSQL has ended:\n${this.log}`)
-      const connection = await this.connect().catch(() => undefined)
-      connection?.close()
-      return connection !== undefined
-    })
+    await this.spawn(postgres, engineAccount(), settings, async () => (await this.connect()).close())
   }
 
   /** Connects as the superuser, unless the settings name a `user`. */
   connect(settings: Settings = {}): Promise<BackendConnection> {
     return BackendConnection.open(this.address, settings, () => {})
-  }
-
-  /** Ends the server without a checkpoint, so that its next start recovers. */
-  async crash(): Promise<void> {
-    const child = this.#process
-    this.#process = undefined
-    if (child === undefined || child.exitCode !== null || child.signalCode !== null) return
-    child.kill('SIGQUIT')
-    await once(child, 'exit')
-  }
-
-  async remove(): Promise<void> {
-    await this.crash()
-    await rm(this.folder, { recursive: true, force: true })
-    this.#forget()
   }
 }

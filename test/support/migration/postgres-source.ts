@@ -1,7 +1,6 @@
 /** A PostgreSQL server from `initdb`, as the source of an import. It listens on loopback, and logs its errors. */
-import { type ChildProcess, execFile, spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { closeSync, existsSync, openSync, readFileSync, rmSync } from 'node:fs'
+import { execFile } from 'node:child_process'
+import { existsSync } from 'node:fs'
 import { chmod, chown, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
@@ -15,8 +14,7 @@ import { issueServer } from '../../../src/system/crypto/certificates.ts'
 import { waitForLock } from '../../../src/system/files/folder-lock.ts'
 import { type Account, namedAccount } from '../../../src/system/process/account.ts'
 import { authority, engineHome, installed } from '../engines/postgres-instance.ts'
-import { whenWeEnd } from '../harness/child-processes.ts'
-import { until } from '../harness/waiting.ts'
+import { PostgresProcess } from '../engines/postgres-process.ts'
 import { freePort } from '../storage/process-fleet.ts'
 
 const run = promisify(execFile)
@@ -65,30 +63,23 @@ const RDS_SETUP = [
 ]
 const HBA = 'local all all trust\nhost rdsadmin all all reject\nhost all all all md5\nhost replication all all md5\n'
 
-export class PostgresSource {
+export class PostgresSource extends PostgresProcess {
   readonly major: number
-  readonly folder: string
   /** The directory of its programs. */
   readonly programs: string
   /** The login of `postgres`. */
   readonly server: SourceServer
   readonly superuser: string
   readonly #settings: SourceOptions['settings']
-  readonly #forget: () => void
   #account: Account | undefined
-  #process: ChildProcess | undefined
 
   private constructor(options: SourceOptions & { major: number }, programs: string, folder: string, port: number) {
+    super(folder)
     this.major = options.major
-    this.folder = folder
     this.programs = programs
     this.server = { host: HOST, port, user: USER, password: SOURCE_PASSWORD, database: null, tls: 'prefer' }
     this.superuser = options.isLikeRds ? 'rdsadmin' : USER
     this.#settings = options.settings
-    this.#forget = whenWeEnd(() => {
-      this.#process?.kill('SIGQUIT')
-      rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
-    })
   }
 
   /** Its certificate is from `authority` of `postgres-instance.ts`. */
@@ -123,10 +114,6 @@ export class PostgresSource {
     return `postgresql://${USER}:${encodeURIComponent(SOURCE_PASSWORD)}@${HOST}:${this.server.port}/postgres`
   }
 
-  get log(): string {
-    return readFileSync(join(this.folder, 'log'), 'utf8')
-  }
-
   /** The log lines of failed statements and refused logins. */
   get errors(): readonly string[] {
     return this.log.split('\n').filter((line) => /\b(?:ERROR|FATAL|PANIC): {2}(?!the database system is)/.test(line))
@@ -142,22 +129,8 @@ export class PostgresSource {
       ...this.#settings,
       listen_addresses: HOST,
       port: this.server.port,
-      unix_socket_directories: this.folder,
     }
-    const options = Object.entries(settings).map(([name, value]) => `--${name}=${value}`)
-    const log = openSync(join(this.folder, 'log'), 'a')
-    const child = spawn(join(this.programs, 'postgres'), ['-D', 'data', ...options], {
-      ...this.#account,
-      cwd: this.folder,
-      env: {},
-      stdio: ['ignore', log, log],
-    })
-    closeSync(log)
-    this.#process = child
-    await until('the source accepts connections', () => {
-      if (child.exitCode !== null) throw new Error(`the source has exited:\n${this.log}`)
-      return this.query('SELECT').catch(() => undefined)
-    })
+    await this.spawn(join(this.programs, 'postgres'), this.#account, settings, () => this.query('SELECT'))
   }
 
   /** Connects over the socket, by default as the superuser. */
@@ -183,24 +156,5 @@ export class PostgresSource {
     const env = { PGHOST: this.folder, PGPORT: `${this.server.port}`, PGUSER: this.superuser }
     const options = { env, cwd: this.folder, encoding: 'buffer', maxBuffer: 2 ** 28 } as const
     return (await run(join(this.programs, program), args, options)).stdout
-  }
-
-  /** Ends all its processes without a checkpoint, so that the next start recovers. */
-  async kill(): Promise<void> {
-    const child = this.#process
-    this.#process = undefined
-    if (child === undefined || child.exitCode !== null || child.signalCode !== null) return
-    child.kill('SIGQUIT')
-    await once(child, 'exit')
-  }
-
-  async remove(): Promise<void> {
-    await this.kill()
-    await rm(this.folder, { recursive: true, force: true })
-    this.#forget()
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.remove()
   }
 }
