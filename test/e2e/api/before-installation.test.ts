@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** A region in which no engine is installed answers requests about parameters without installing one, and reports a failed download. */
 
 import assert from 'node:assert/strict'

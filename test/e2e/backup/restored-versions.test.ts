@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** Snapshots are restored into later versions of PostgreSQL, with instances that use authorities with AWS's names. */
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'

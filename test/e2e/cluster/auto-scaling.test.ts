@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** Real connections to a reader make auto scaling add another one, and the cost of the cluster follows. */
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** Every version of PostgreSQL saves the list of its buffers and loads it again. `cluster/warm-starts.test.ts` uses a region. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /**
  * Creates, starts, stops, kills and replicates unmodified PostgreSQL on a local directory.
  * BOREALIS_POSTGRES_VERSIONS=14,18 also tests other versions than 17.

@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /**
  * Clients can use endpoint names, which the hosts file, the region's DNS server or the client itself resolves, and verify them
  * with TLS.

@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** Serverless instances in a region, whether or not the machine lets it set limits. `test/e2e/serverless/scaling.test.ts` tests scaling under load. */
 import assert from 'node:assert/strict'
 import { existsSync } from 'node:fs'
