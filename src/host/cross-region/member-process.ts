@@ -13,7 +13,13 @@ import { upgradeProblem } from '../etcd/etcd-versions.ts'
 import { type Home, logFile } from '../home/home.ts'
 import { type DiskMarks, laterMark, type MemberOrder, type MemberReport } from '../interface/cross-region-operations.ts'
 import { memberFolder, memberName, POSITIONS, socketName } from '../peers/cross-region-folder.ts'
-import { endMemberProcess, findMemberProcess, hasMemberData, memberFiles } from '../peers/etcd-member-folder.ts'
+import {
+  discardBlankData,
+  endMemberProcess,
+  findMemberProcess,
+  hasMemberData,
+  memberFiles,
+} from '../peers/etcd-member-folder.ts'
 import type { ProcessList } from '../processes/process-list.ts'
 import { SocketSet } from '../relay/socket-set.ts'
 import { DialLimit } from './dial-limit.ts'
@@ -143,6 +149,7 @@ export class MemberProcess {
     this.#marks = readMarks(this.#marksFile)
     const problem = this.#damage() ?? (last && upgradeProblem(last, program.version))
     if (problem) throw new Error(problem)
+    discardBlankData(this.#files)
     if (last !== program.version) writeDurably(version, program.version, 0o600)
     return etcdCommand(program, folder, memberArguments(this.#order, program.version))
   }

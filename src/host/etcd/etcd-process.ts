@@ -13,6 +13,7 @@ import { messageOf } from '../../system/user-error.ts'
 import { placeOfCells } from '../../volume/registry/sqlite-pointer.ts'
 import { type Home, logFile } from '../home/home.ts'
 import {
+  discardBlankData,
   endMemberProcess,
   findMemberProcess,
   hasMemberData,
@@ -88,6 +89,7 @@ class Member {
       const initial = await this.#initialCluster()
       if (initial === undefined) continue
       const program = await this.#checkRelease(installed, initial)
+      discardBlankData(this.#home)
       const args = etcdArguments(this.#home, this.machine, initial)
       this.#command = etcdCommand(program, this.#files.folder, args)
       this.commandLine = this.#command.join(' ')

@@ -1,5 +1,5 @@
 /** The folder of a machine's member of etcd. It is also the member's working directory. */
-import { existsSync, realpathSync } from 'node:fs'
+import { closeSync, existsSync, openSync, readSync, realpathSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { endAll, identify, type ProcessIdentity } from '../../system/process/process-identity.ts'
 import { processesIn, titleOf } from '../../system/process/processes.ts'
@@ -25,8 +25,46 @@ export function memberFiles(place: MemberPlace) {
   }
 }
 
+const walOf = (place: MemberPlace): string => join(memberFiles(place).data, 'member', 'wal')
+
+const FIRST_SEGMENT = '0000000000000000-0000000000000000.wal'
+/** The types of the records with which etcd creates its log: a checksum, the member's ids, and an empty snapshot. */
+const HEADER_RECORDS = [4, 1, 5]
+const LENGTH_BYTES = 8
+
+/** Whether the write-ahead log has only its header, so that the member has neither voted nor acknowledged anything. */
+function hasBlankLog(place: MemberPlace): boolean {
+  const start = Buffer.alloc(4096)
+  try {
+    using opened = new DisposableStack()
+    readSync(opened.adopt(openSync(join(walOf(place), FIRST_SEGMENT), 'r'), closeSync), start)
+  } catch {
+    return false
+  }
+  let at = 0
+  // A record follows its length, has its type in the second byte, and is padded.
+  for (const type of HEADER_RECORDS) {
+    if (start[at + LENGTH_BYTES + 1] !== type) return false
+    at += LENGTH_BYTES * (1 + Math.ceil(start.readUInt32LE(at) / LENGTH_BYTES))
+  }
+  return at < start.length && start.subarray(at).every((byte) => byte === 0)
+}
+
 /** etcd decides by its write-ahead log whether it starts for the first time. */
-export const hasMemberData = (place: MemberPlace): boolean => existsSync(join(memberFiles(place).data, 'member', 'wal'))
+export const hasMemberData = (place: MemberPlace): boolean => existsSync(walOf(place)) && !hasBlankLog(place)
+
+/**
+ * Undoes a first start that was interrupted before etcd had logged the cluster's members. It would restart without any, and never
+ * elect a leader. Call it only for a member that may start without data.
+ */
+export function discardBlankData(place: MemberPlace): void {
+  if (!hasBlankLog(place)) return
+  // The log disappears at once, also if this is interrupted too.
+  const { data } = memberFiles(place)
+  const aside = `${data}.blank-${Date.now()}`
+  renameSync(data, aside)
+  rmSync(aside, { recursive: true })
+}
 
 /** Finds the running member, also one that is not in the process list. */
 export function findMemberProcess(place: MemberPlace): ProcessIdentity | undefined {

@@ -1,7 +1,7 @@
 // e2e: always
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { Agent, request } from 'node:https'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -113,6 +113,18 @@ describe('the members of etcd, from one to three and back', () => {
     assert.equal(first.etcd.status().pid, null)
     await assert.rejects(foundEtcd(second.home), /only the single manager/)
     await foundEtcd(first.home)
+  })
+
+  it('founds it again after a crash that has left only the header of its log', async () => {
+    await first.etcd.stop()
+    const member = join(memberFiles(first.home).data, 'member')
+    const [path = ''] = globSync(`${member}/wal/*.wal`)
+    const log = readFileSync(path)
+    const next = (at: number) => at + 8 + 8 * Math.ceil(log.readUInt32LE(at) / 8)
+    writeFileSync(path, log.fill(0, next(next(next(0)))))
+    rmSync(join(member, 'snap/db'))
+    await setManagers([first])
+    await foundEtcd(first.home, { timeoutMs: 20_000 })
     const registry = RegistryFile.open(first.home.registry)
     await registry.cas('a', 0, 'x')
     registry.close()
