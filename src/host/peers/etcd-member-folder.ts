@@ -25,7 +25,7 @@ export function memberFiles(place: MemberPlace) {
   }
 }
 
-const walOf = (place: MemberPlace): string => join(memberFiles(place).data, 'member', 'wal')
+const logFolder = (place: MemberPlace): string => join(memberFiles(place).data, 'member', 'wal')
 
 const FIRST_SEGMENT = '0000000000000000-0000000000000000.wal'
 /** The types of the records with which etcd creates its log: a checksum, the member's ids, and an empty snapshot. */
@@ -37,7 +37,7 @@ function hasBlankLog(place: MemberPlace): boolean {
   const start = Buffer.alloc(4096)
   try {
     using opened = new DisposableStack()
-    readSync(opened.adopt(openSync(join(walOf(place), FIRST_SEGMENT), 'r'), closeSync), start)
+    readSync(opened.adopt(openSync(join(logFolder(place), FIRST_SEGMENT), 'r'), closeSync), start)
   } catch {
     return false
   }
@@ -51,7 +51,7 @@ function hasBlankLog(place: MemberPlace): boolean {
 }
 
 /** etcd decides by its write-ahead log whether it starts for the first time. */
-export const hasMemberData = (place: MemberPlace): boolean => existsSync(walOf(place)) && !hasBlankLog(place)
+export const hasMemberData = (place: MemberPlace): boolean => existsSync(logFolder(place)) && !hasBlankLog(place)
 
 /**
  * Undoes a first start that was interrupted before etcd had logged the cluster's members. It would restart without any, and never
