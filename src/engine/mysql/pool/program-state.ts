@@ -41,8 +41,6 @@ const STATE_USE = {
   text: new RegExp(`(?<!@)@(?!@)|${LOCK_USE.text.source}`, 'i'),
   flags: EFFECT.namesVariables | LOCK_USE.flags,
 }
-/** A read of `LAST_INSERT_ID()` in a command's first statement. */
-const INSERT_ID_USE = /^[^;]*(?:\blast_insert_id\s*\(\s*\)|@@(?:\w+\.)?(?:last_insert_id|identity)\b)/i
 /** A session with more unconfirmed text causes a check, which costs less than its memory and its names. */
 const UNCONFIRMED_BYTES_MAX = 1 << 18
 /** Only a check that runs or has failed keeps an earlier batch. */
@@ -97,8 +95,6 @@ export class ProgramState {
   /** The place where a transient program may have left state; `lost` if there are several. */
   #suspect: Tenancy | 'lost' | undefined
   #suspectUse = LOCK_USE
-  /** The value of `LAST_INSERT_ID()` that a transient program may have replaced. */
-  #suspectInsertId: string | undefined
 
   constructor(state: SessionState, cache: ProgramCache, account: Account, loginAtMs: number) {
     this.#state = state
@@ -156,7 +152,6 @@ export class ProgramState {
     if (left === undefined || this.#state.pins.has(TRANSIENT)) return
     if (left === 'any') this.#suspectUse = STATE_USE
     else if (this.#suspect === undefined) this.#suspectUse = LOCK_USE
-    this.#suspectInsertId = uses.insertId ?? this.#suspectInsertId
     this.#suspect = tenancy !== undefined && (this.#suspect ?? tenancy) === tenancy ? tenancy : 'lost'
   }
 
@@ -170,7 +165,6 @@ export class ProgramState {
       if (sql === undefined) return request.isPartial
       const text = { sql, schema: (request.statement?.context ?? state).schema, quoting: state.quotingOf(sql) }
       if (use.text.test(sql) && use.text.test(codeOf(sql, text.quoting))) return true
-      if (this.#suspectInsertId === state.insertId && INSERT_ID_USE.test(sql)) return true
       return catalog !== undefined && (effectsOfText(text, catalog, use.flags).flags & use.flags) !== 0
     }
     if (!new Set([request, subjectOf(request, state)]).values().some(usesState)) return

@@ -65,8 +65,6 @@ export class ProgramUses {
   before: Snapshot | undefined
   /** Whether the session itself has run DDL among these statements. */
   hasDefined = false
-  /** `LAST_INSERT_ID()` before the latest statement in which a view could have changed it without a report. */
-  insertId: string | undefined
   readonly #texts: SqlText[] = []
   #keys: Set<string> | undefined
   #bytes = 0
@@ -80,7 +78,6 @@ export class ProgramUses {
     for (const text of later.#texts) this.add(text)
     if (later.#keys !== undefined) this.#keys = later.#keys.union(this.#keys ?? new Set<string>())
     if (this.unseen !== 'statement') this.unseen = later.unseen ?? this.unseen
-    this.insertId = later.insertId ?? this.insertId
     this.mayCascade ||= later.mayCascade
     this.writerFlags |= later.writerFlags
   }

@@ -102,8 +102,6 @@ export function preparedBytes({
   return text.length + rewritten.length + ENTRY_BYTES * (1 + effects + substitutions.length)
 }
 
-const INSERT_ID = settingTarget('last_insert_id')
-
 export class SessionState implements InitialState {
   readonly series: number
   status: number
@@ -180,11 +178,6 @@ export class SessionState implements InitialState {
 
   get characteristicStatements(): readonly string[] {
     return this.characteristics.match(/SET TRANSACTION [A-Z ]+/g) ?? []
-  }
-
-  /** `LAST_INSERT_ID()`, as far as the pool knows. */
-  get insertId(): string {
-    return this.values.get(INSERT_ID)?.literal ?? '0'
   }
 
   setting(name: string): string {

@@ -195,7 +195,6 @@ export class CommandTracker {
         sql === undefined || (context !== undefined && sql.includes('\\')) ? undefined : state.quotingOf(sql)
       if (sql === undefined) usesOf(state).unseen = 'statement'
       else usesOf(state).add({ sql, schema: (context ?? state).schema, quoting })
-      if (action.is !== 'change') usesOf(state).insertId = state.insertId
       if (firesCascadeTriggers(state)) usesOf(state).mayCascade = true
     }
     if (pin !== undefined) state.pins.set(pin)

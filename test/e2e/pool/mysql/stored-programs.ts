@@ -128,21 +128,6 @@ export function shortLivedViewTest(servers: Servers): void {
       assert.equal(await scalar(client, TENANT), 'old')
       await assert.rejects(client.query("SELECT RELEASE_LOCK('k')"), { errno: 1152 })
     })
-
-  for (const inserts of [false, true])
-    it(`notices the LAST_INSERT_ID of a dropped view${inserts ? ', unless an INSERT has replaced it' : ''}`, async () => {
-      const [client, stranger] = [await servers.connect(), await servers.connect()]
-      await client.query('BEGIN')
-      await servers.admin('CREATE VIEW shop.brief AS SELECT LAST_INSERT_ID(77)')
-      for (const sql of ['SELECT * FROM shop.brief', 'COMMIT AND CHAIN']) await client.query(sql)
-      await servers.admin('DROP VIEW shop.brief')
-      if (inserts) await client.query('INSERT INTO items () VALUES ()')
-      await client.query('COMMIT')
-      await stranger.query('DO 0')
-      const isLatest = scalar(client, 'SELECT LAST_INSERT_ID() = MAX(id) FROM items')
-      if (inserts) assert.equal(Number(await isLatest), 1)
-      else await assert.rejects(isLatest, { errno: 1152 })
-    })
 }
 
 export function storedProgramTests(servers: Servers): void {
