@@ -14,11 +14,11 @@ import { type Home, logFile } from '../home/home.ts'
 import { type DiskMarks, laterMark, type MemberOrder, type MemberReport } from '../interface/cross-region-operations.ts'
 import { memberFolder, memberName, POSITIONS, socketName } from '../peers/cross-region-folder.ts'
 import {
-  discardBlankData,
   endMemberProcess,
   findMemberProcess,
   hasMemberData,
   memberFiles,
+  setBlankDataAside,
 } from '../peers/etcd-member-folder.ts'
 import type { ProcessList } from '../processes/process-list.ts'
 import { SocketSet } from '../relay/socket-set.ts'
@@ -149,7 +149,7 @@ export class MemberProcess {
     this.#marks = readMarks(this.#marksFile)
     const problem = this.#damage() ?? (last && upgradeProblem(last, program.version))
     if (problem) throw new Error(problem)
-    discardBlankData(this.#files)
+    setBlankDataAside(this.#files)
     if (last !== program.version) writeDurably(version, program.version, 0o600)
     return etcdCommand(program, folder, memberArguments(this.#order, program.version))
   }

@@ -13,12 +13,12 @@ import { messageOf } from '../../system/user-error.ts'
 import { placeOfCells } from '../../volume/registry/sqlite-pointer.ts'
 import { type Home, logFile } from '../home/home.ts'
 import {
-  discardBlankData,
   endMemberProcess,
   findMemberProcess,
   hasMemberData,
   MEMBER_STOP_MS_MAX,
   memberFiles,
+  setBlankDataAside,
 } from '../peers/etcd-member-folder.ts'
 import { etcdClientPort, etcdClientUrl, etcdPeerPort, etcdPeerUrl, type Machine } from '../peers/machine.ts'
 import type { Membership } from '../peers/membership.ts'
@@ -89,7 +89,7 @@ class Member {
       const initial = await this.#initialCluster()
       if (initial === undefined) continue
       const program = await this.#checkRelease(installed, initial)
-      discardBlankData(this.#home)
+      setBlankDataAside(this.#home)
       const args = etcdArguments(this.#home, this.machine, initial)
       this.#command = etcdCommand(program, this.#files.folder, args)
       this.commandLine = this.#command.join(' ')
@@ -228,10 +228,10 @@ export class EtcdProcess {
 
   async #remove(membership: Membership | undefined): Promise<void> {
     const { home, say } = this.#options
-    const { folder } = memberFiles(home)
+    const { folder, data } = memberFiles(home)
     await this.#stop()
     const isLast = !membership?.machines.some(({ isManager }) => isManager)
-    if (isLast && hasMemberData(home) && placeOfCells(home.registry) !== 'here')
+    if (isLast && existsSync(data) && placeOfCells(home.registry) !== 'here')
       say(`etcd is stopped, but ${folder} is kept: it may have the only copy of the registry`)
     else rmSync(folder, { recursive: true, force: true })
   }

@@ -1,5 +1,5 @@
 /** The folder of a machine's member of etcd. It is also the member's working directory. */
-import { closeSync, existsSync, openSync, readSync, realpathSync, renameSync, rmSync } from 'node:fs'
+import { closeSync, existsSync, openSync, readdirSync, readSync, realpathSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { endAll, identify, type ProcessIdentity } from '../../system/process/process-identity.ts'
 import { processesIn, titleOf } from '../../system/process/processes.ts'
@@ -27,7 +27,6 @@ export function memberFiles(place: MemberPlace) {
 
 const logFolder = (place: MemberPlace): string => join(memberFiles(place).data, 'member', 'wal')
 
-const FIRST_SEGMENT = '0000000000000000-0000000000000000.wal'
 /** The types of the records with which etcd creates its log: a checksum, the member's ids, and an empty snapshot. */
 const HEADER_RECORDS = [4, 1, 5]
 const LENGTH_BYTES = 8
@@ -36,8 +35,10 @@ const LENGTH_BYTES = 8
 function hasBlankLog(place: MemberPlace): boolean {
   const start = Buffer.alloc(4096)
   try {
+    const segments = readdirSync(logFolder(place)).filter((name) => !name.endsWith('.tmp'))
+    if (segments.length !== 1 || !/^0+-0+\./.test(segments[0]!)) return false
     using opened = new DisposableStack()
-    readSync(opened.adopt(openSync(join(logFolder(place), FIRST_SEGMENT), 'r'), closeSync), start)
+    readSync(opened.adopt(openSync(join(logFolder(place), segments[0]!), 'r'), closeSync), start)
   } catch {
     return false
   }
@@ -57,13 +58,10 @@ export const hasMemberData = (place: MemberPlace): boolean => existsSync(logFold
  * Undoes a first start that was interrupted before etcd had logged the cluster's members. It would restart without any, and never
  * elect a leader. Call it only for a member that may start without data.
  */
-export function discardBlankData(place: MemberPlace): void {
-  if (!hasBlankLog(place)) return
-  // The log disappears at once, also if this is interrupted too.
+export function setBlankDataAside(place: MemberPlace): void {
   const { data } = memberFiles(place)
-  const aside = `${data}.blank-${Date.now()}`
-  renameSync(data, aside)
-  rmSync(aside, { recursive: true })
+  // It is kept, as a damaged log could look the same.
+  if (hasBlankLog(place)) renameSync(data, `${data}.blank-${Date.now()}`)
 }
 
 /** Finds the running member, also one that is not in the process list. */
