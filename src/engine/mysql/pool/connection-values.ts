@@ -97,7 +97,7 @@ export function admitValues(
   if (flags & EFFECT.readsTls)
     throw clientError(
       'Unsupported',
-      "A stored program or view would see the TLS of the proxy's own connection: use SHOW STATUS LIKE, or name other variables in it",
+      "A stored program or view may read the TLS status of the proxy's own connection: let it list other variables as literals, or read global status",
     )
   const lacking = hasCounts ? (state.foundRows.isOnServer ? 0 : EFFECT.readsFoundRows) : COUNTS
   const needsCounts = (flags & lacking) !== 0

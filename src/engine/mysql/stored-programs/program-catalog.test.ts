@@ -23,6 +23,38 @@ const effectsOf = (catalog: ProgramCatalog, sql: string) =>
   catalog.effectsOf(catalog.mayHave(sql, ~0) ? referencesIn(codeOf(sql, DEFAULT_QUOTING), 'app') : new Set())
 
 describe('the effects of stored programs', () => {
+  it('include TLS status unless a filter rules it out, and ignore comments, strings and aliases', () => {
+    const where = 'SELECT variable_value FROM performance_schema.session_status WHERE'
+    const table = '`performance_schema`.`session_status`'
+    const inView = (filter: string) =>
+      `select 1 from ${table} where ${filter.replace('$', `${table}.\`VARIABLE_NAME\``)}`
+    const expect = (flags: number, ...bodies: string[]) => {
+      for (const body of bodies)
+        assert.equal(directEffects(body, true).flags & (EFFECT.pins | EFFECT.readsTls), flags, body)
+    }
+    expect(
+      0,
+      'DO /* show status */ 1',
+      "SELECT 'Show status'",
+      'SELECT 1 `Show Status`, `show` status',
+      'SHOW GLOBAL STATUS',
+    )
+    expect(
+      EFFECT.pins,
+      "SHOW STATUS LIKE '%tmp%'; END",
+      `RETURN (${where} variable_name IN ('Uptime', 'Questions'))`,
+      inView("($ like 'Com%')"),
+    )
+    expect(
+      EFFECT.pins | EFFECT.readsTls,
+      "SHOW STATUS LIKE '%version'",
+      "SHOW STATUS LIKE 'Uptime'; SHOW STATUS",
+      `${where} variable_name IN ('Uptime', n)`,
+      `${where} variable_name = 'Uptime' OR n`,
+      inView("(not(($ like 'Com%')))"),
+    )
+  })
+
   it('follow calls, triggers and views, and pin if only the summary has them', async () => {
     const whole = await ProgramCatalog.of(DEFINITIONS)
     const partial = await ProgramCatalog.of(DEFINITIONS.slice(0, 1), whole.summary)

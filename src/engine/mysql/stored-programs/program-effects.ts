@@ -2,6 +2,7 @@
 import { DEFAULT_QUOTING } from '../wire/lexer.ts'
 import { inheritsFoundRows, inheritsRowCount } from './inherited-counts.ts'
 import { codeOf } from './references.ts'
+import { statusReadBy } from './status-reads.ts'
 
 /** The bits of `Effects.flags`. Supervisors publish them to pools of other releases, so their values must not change. */
 export const EFFECT = {
@@ -107,17 +108,6 @@ export const connectionValuesIn = (code: string): number =>
   (inheritsFoundRows(code) ? EFFECT.readsFoundRows : 0) |
   (/\bconnection_id[`"]?\s*\(\s*\)/i.test(code) ? EFFECT.readsConnectionId | EFFECT.needsWriter : 0)
 
-const READS_STATUS = /\bshow\s+(?:session\s+|local\s+)?status\b|\bperformance_schema[`"]?\s*\.\s*[`"]?session_status\b/i
-/** A filter with the beginning of a variable's name. */
-const NAMES_STATUS = /\b(?:status|variable_name[`"]?)\s*(?:=|like|in\s*\()\s*['"][a-z]{3}/i
-
-/** Session counters have a meaning only on one connection. */
-function statusEffects(body: string): number {
-  if (!READS_STATUS.test(body)) return 0
-  const excludesTls = NAMES_STATUS.test(body) && !/['"%](?:ssl|tls)/i.test(body)
-  return EFFECT.pins | EFFECT.needsWriter | (excludesTls ? 0 : EFFECT.readsTls)
-}
-
 /** Returns the effects of the body itself, without those of the programs that it runs. */
 export function directEffects(body: string, isProcedure: boolean): Effects {
   const assigned = ASSIGNS.test(body) ? [...body.matchAll(VARIABLE)] : []
@@ -127,5 +117,8 @@ export function directEffects(body: string, isProcedure: boolean): Effects {
   for (const [pattern, found] of isProcedure ? [...PATTERNS, ...PROCEDURE_PATTERNS] : PATTERNS)
     if (pattern.test(body)) flags |= found
   if (MENTIONS_CONNECTION_VALUES.test(body)) flags |= connectionValuesIn(codeOf(body, DEFAULT_QUOTING))
-  return { flags: flags | statusEffects(body), variables, locks }
+  const status = statusReadBy(body)
+  // Session counters have a meaning only on one connection.
+  if (status !== undefined) flags |= EFFECT.pins | EFFECT.needsWriter | (status === 'tls' ? EFFECT.readsTls : 0)
+  return { flags, variables, locks }
 }
