@@ -1,5 +1,5 @@
 /** The folder of a machine's member of etcd. It is also the member's working directory. */
-import { closeSync, existsSync, openSync, readdirSync, readSync, realpathSync, renameSync } from 'node:fs'
+import { closeSync, existsSync, openSync, readdirSync, readSync, realpathSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { endAll, identify, type ProcessIdentity } from '../../system/process/process-identity.ts'
 import { processesIn, titleOf } from '../../system/process/processes.ts'
@@ -59,9 +59,12 @@ export const hasMemberData = (place: MemberPlace): boolean => existsSync(logFold
  * elect a leader. Call it only for a member that may start without data.
  */
 export function setBlankDataAside(place: MemberPlace): void {
+  if (!hasBlankLog(place)) return
   const { data } = memberFiles(place)
-  // It is kept, as a damaged log could look the same.
-  if (hasBlankLog(place)) renameSync(data, `${data}.blank-${Date.now()}`)
+  // A damaged log could look the same, so the first and the latest are kept. A crash loop must not fill the disk.
+  const aside = existsSync(`${data}.blank`) ? `${data}.blank-latest` : `${data}.blank`
+  rmSync(aside, { recursive: true, force: true })
+  renameSync(data, aside)
 }
 
 /** Finds the running member, also one that is not in the process list. */
