@@ -48,6 +48,7 @@ describe('the effects of stored programs', () => {
     expect(
       EFFECT.pins | EFFECT.readsTls,
       "SHOW STATUS LIKE '%version'",
+      'TABLE "performance_schema"."session_status"',
       "SHOW STATUS LIKE 'Uptime'; SHOW STATUS",
       `${where} variable_name IN ('Uptime', n)`,
       `${where} variable_name = 'Uptime' OR n`,

@@ -26,6 +26,9 @@ export function statusReadBy(body: string): 'tls' | 'others' | undefined {
   if (!/status/i.test(body) || !/show|performance_schema/i.test(body)) return undefined
   const strings: string[] = []
   const code = Array.from(tokensOf(body), ({ kind, source }) => {
+    // These are names with `ANSI_QUOTES`.
+    if (/^"(?:performance_schema|session_status|variable_name)"$/i.test(source))
+      return source.slice(1, -1).toUpperCase()
     if (kind === 'text') return `'${strings.push(source) - 1}`
     return kind === 'name'
       ? source
