@@ -2,19 +2,14 @@
  * Keeps the descriptor of a mount open for a process that also uses the mounted files.
  *
  * A thread that waits for a dead server survives SIGKILL, and keeps all descriptors of its process open. If the mount's is among
- * them, the request is never aborted, and the process never exits. Root resolves that with `MNT_FORCE`, but the mounts of a user
- * namespace are out of the agent's reach. There, a child process holds the descriptor, and is killed with our main thread.
+ * them, the request is never aborted, and the process never exits. `MNT_FORCE` resolves that, but the agent cannot reach the mounts
+ * of a user namespace, and dies too if its container is killed. So a child process holds the descriptor, and dies with our main thread.
  */
 import { type ChildProcess, spawn } from 'node:child_process'
-import { closeSync, readFileSync } from 'node:fs'
+import { closeSync } from 'node:fs'
 import { copyDescriptor } from '../system/process/copy-descriptor.ts'
-import { readOrUndefined } from '../system/process/processes.ts'
 
 const HELD_FD = 3
-
-/** Only the initial namespace maps all user ids. */
-const isInUserNamespace = (): boolean =>
-  readOrUndefined(() => readFileSync('/proc/self/uid_map', 'latin1'))?.includes('4294967295') === false
 
 /** The id of a child that has exited may belong to another process. */
 const copyFrom = ({ pid, exitCode, signalCode }: ChildProcess): number | undefined =>
@@ -44,7 +39,7 @@ export class MountDescriptor {
 
   /** Takes ownership of `fd`. */
   constructor(fd: number) {
-    this.#place = (isInUserNamespace() ? moveToHolder(fd) : undefined) ?? fd
+    this.#place = moveToHolder(fd) ?? fd
   }
 
   /** Returns a descriptor that is valid until `scope` is disposed. @throws Error if it is closed, or its holder was killed */

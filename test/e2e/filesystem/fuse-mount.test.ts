@@ -229,13 +229,14 @@ describe('mounting in a user namespace', { skip }, () => {
     assert.equal(place.mounts, 0)
   })
 
-  it('lets a keeper exit that is killed with its server while it waits for the mount', async (t) => {
-    const found = await OrdinaryUser.find()
-    if (typeof found === 'string') return t.skip(found)
-    using user = found
-    using place = new Place()
-    for (const path of [place.root, place.path]) user.own(path)
-    const script = `
+  for (const who of isRoot ? ['a user', 'root'] : ['a user'])
+    it(`lets a keeper of ${who} exit that is killed with its server while it waits for the mount`, async (t) => {
+      const found = await OrdinaryUser.find()
+      if (typeof found === 'string') return t.skip(found)
+      using user = found
+      using place = new Place()
+      for (const path of [place.root, place.path]) user.own(path)
+      const script = `
       const { DescriptorKeeper } = await import('${import.meta.resolve('../../../src/fuse/descriptor-keeper.ts')}')
       const command = [process.execPath, '${SERVER}', '--journal', '${place.beside('journal')}', '--sync-ms', '2000']
       const keeper = await DescriptorKeeper.start({ path: '${place.path}', command, quiet: true })
@@ -247,16 +248,17 @@ describe('mounting in a user namespace', { skip }, () => {
       fs.writeSync(1, 'waiting')
       keeper.server.kill()
       process.kill(process.pid, 'SIGKILL')`
-    const [program = '', ...args] = [...user.through, ...inOwnNamespaces([process.execPath, '-e', script])]
-    const keeper = spawn(program, args, { stdio: ['ignore', 'pipe', 'inherit'] })
-    const exited = once(keeper, 'exit').then(([, signal]) => signal)
-    await Promise.race([exited, once(keeper.stdout, 'data')])
-    const end = await Promise.race([exited, sleep(10_000, 'hangs', { ref: false })])
-    // Root can release it.
-    for (const thread of end === 'hangs' ? readdirSync(`/proc/${keeper.pid}/task`) : [])
-      await runProgram('nsenter', ['--target', thread, '--mount', 'umount', '-cif', place.path])
-    assert.equal(end, 'SIGKILL')
-  })
+      const node = [process.execPath, '-e', script] as const
+      const [program = '', ...args] = who === 'root' ? node : [...user.through, ...inOwnNamespaces(node)]
+      const keeper = spawn(program, args, { stdio: ['ignore', 'pipe', 'inherit'] })
+      const exited = once(keeper, 'exit').then(([, signal]) => signal)
+      await Promise.race([exited, once(keeper.stdout, 'data')])
+      const end = await Promise.race([exited, sleep(10_000, 'hangs', { ref: false })])
+      // Root can release it.
+      for (const thread of end === 'hangs' ? readdirSync(`/proc/${keeper.pid}/task`) : [])
+        await runProgram('nsenter', ['--target', thread, '--mount', 'umount', '-cif', place.path])
+      assert.equal(end, 'SIGKILL')
+    })
 
   it('is necessary for ordinary users: without it, a one-line message says what to do', {
     skip: isRoot ? false : 'we are not root',
