@@ -125,7 +125,9 @@ describe('a region of three hosts that is lost', {
     assert.match(output, /^continuing the restore that was interrupted/)
 
     const status = await fresh.home.status()
-    assert.deepEqual(layoutOf(status), layout)
+    assert.ok(status.instances.every(({ role, state }) => role === 'reader' || state === 'available'))
+    // A reader restarts when the download is complete, which the command does not wait for.
+    await eventually('the same layout', async () => assert.deepEqual(layoutOf(await fresh.home.status()), layout))
     assert.equal(status.backupStore, store)
     assert.equal(readFileSync(authorityFile(fresh), 'utf8'), authority)
     for (const ledger of ledgers) assert.ok(lostMs - (await ledger.check(fresh, output, MANAGER_SKEW_MS)) < RPO_MS_MAX)
