@@ -6,6 +6,7 @@
 import type { ProgramCatalog } from '../stored-programs/program-catalog.ts'
 import { connectionValuesIn, EFFECT, MENTIONS_CONNECTION_VALUES } from '../stored-programs/program-effects.ts'
 import { codeOf } from '../stored-programs/references.ts'
+import { hasTlsReadInString } from '../stored-programs/status-reads.ts'
 import { COMMAND, HEADER_BYTES } from '../wire/messages.ts'
 import { clientError } from './client-errors.ts'
 import { effectsOfText, type SqlText } from './program-uses.ts'
@@ -20,6 +21,8 @@ import { standInFor } from './substitutions.ts'
 export const SERVER_ID_PIN = 'CONNECTION_ID(), which a stored program or a long statement uses'
 const COUNTS = EFFECT.readsRowCount | EFFECT.readsFoundRows
 const VALUES = COUNTS | EFFECT.readsConnectionId | EFFECT.readsTls
+/** Dynamic SQL reads what its caller's strings say. */
+const MAY_READ_VALUES = VALUES | EFFECT.runsDynamicSql
 const WARNING_COUNT = /@@(?:\w+\.)?(?:warning|error)_count\b/i
 
 /** The statements that leave a row count. Only a change of a table leaves a higher one. */
@@ -37,8 +40,9 @@ export function valuesInText({ sql, quoting }: SqlText): number {
 }
 
 export function valuesInPrograms(text: SqlText, catalog: ProgramCatalog | undefined): number {
-  if (catalog === undefined || (catalog.flags & VALUES) === 0) return 0
-  const flags = effectsOfText(text, catalog, VALUES).flags & VALUES
+  if (catalog === undefined || (catalog.flags & MAY_READ_VALUES) === 0) return 0
+  const all = effectsOfText(text, catalog, MAY_READ_VALUES).flags
+  const flags = (all & VALUES) | (all & EFFECT.runsDynamicSql && hasTlsReadInString(text.sql) ? EFFECT.readsTls : 0)
   if ((flags & COUNTS) === 0 || !text.sql.includes(';')) return flags
   // The later statements of a command get their counts from the first one.
   const [first, ...later] = codeOf(text.sql, text.quoting).split(';')
@@ -52,7 +56,7 @@ export function valuesRead(request: Request, state: SessionState, catalog: Progr
   const isOpaque = analysis.statements[0]!.action.is === 'opaque'
   if (type !== COMMAND.query && type !== COMMAND.execute) return 0
   const inherited = analysis.inheritsFoundRows ? EFFECT.readsFoundRows : 0
-  if (!isOpaque && ((catalog?.flags ?? 0) & VALUES) === 0) return inherited
+  if (!isOpaque && ((catalog?.flags ?? 0) & MAY_READ_VALUES) === 0) return inherited
   const textOf = (sql: string, schema: string | null): SqlText => ({ sql, schema, quoting: state.quotingOf(sql) })
   const sql = isPartial && type === COMMAND.query ? packet.toString('latin1', HEADER_BYTES + 1) : (request.text ?? '')
   const text = textOf(sql, (statement?.context ?? state).schema)

@@ -42,12 +42,15 @@ describe('the effects of stored programs', () => {
     expect(
       EFFECT.pins,
       "SHOW STATUS LIKE '%tmp%'; END",
+      "PREPARE s FROM 'SHOW STATUS LIKE ''Uptime'''",
       `RETURN (${where} variable_name IN ('Uptime', 'Questions'))`,
       inView("($ like 'Com%')"),
     )
     expect(
       EFFECT.pins | EFFECT.readsTls,
       "SHOW STATUS LIKE '%version'",
+      "PREPARE s FROM 'SHOW STATUS LIKE ''Ssl%'''",
+      "SET @s = CONCAT('SHOW STATUS LIKE ''', n, ''''); PREPARE s FROM @s",
       'TABLE "performance_schema"."session_status"',
       "SHOW STATUS LIKE 'Uptime'; SHOW STATUS",
       `${where} variable_name IN ('Uptime', n)`,

@@ -120,7 +120,8 @@ export class ProgramCatalog {
     // The lexer finds words that comments separate, but a lost escape can make it take code for a comment.
     const code = /#|--|\/\*/.test(body) ? `${body}\n;${codeOf(body, DEFAULT_QUOTING, true)}` : body
     const callees = referencesIn(code, schema, type === 'view' ? isKeyOf('write', key) : undefined)
-    this.#add(key, callees.size > REFERENCES_MAX ? UNKNOWN_EFFECTS : directEffects(code, type === 'procedure'))
+    if (callees.size > REFERENCES_MAX) this.#add(key, UNKNOWN_EFFECTS)
+    this.#add(key, directEffects(code, type === 'procedure'))
     return callees
   }
 

@@ -1,5 +1,5 @@
 /** Finds the reads of session status in the body of a stored program or view. Pure. */
-import { tokensOf } from '../wire/lexer.ts'
+import { literalValue, tokensOf } from '../wire/lexer.ts'
 
 const TLS_VARIABLES =
   `ssl_cipher ssl_cipher_list ssl_version ssl_default_timeout ssl_sessions_reused ssl_verify_depth ssl_verify_mode
@@ -25,10 +25,11 @@ function mayMatchTls(literal: string): boolean {
 export function statusReadBy(body: string): 'tls' | 'others' | undefined {
   if (!/status/i.test(body) || !/show|performance_schema/i.test(body)) return undefined
   const strings: string[] = []
-  const code = Array.from(tokensOf(body), ({ kind, source }) => {
+  const code = Array.from(tokensOf(body), ({ kind, source, isUnterminated }) => {
     // These are names with `ANSI_QUOTES`.
     if (/^"(?:performance_schema|session_status|variable_name)"$/i.test(source))
       return source.slice(1, -1).toUpperCase()
+    if (kind === 'text' && isUnterminated) return '?'
     if (kind === 'text') return `'${strings.push(source) - 1}`
     return kind === 'name'
       ? source
@@ -45,3 +46,7 @@ export function statusReadBy(body: string): 'tls' | 'others' | undefined {
   }
   return found
 }
+
+/** Whether a string in the text would read the connection's TLS if it ran as dynamic SQL. */
+export const hasTlsReadInString = (sql: string): boolean =>
+  /status/i.test(sql) && tokensOf(sql).some((token) => statusReadBy(literalValue(token) ?? '') === 'tls')

@@ -183,12 +183,12 @@ export function sessionValueTests(servers: Servers): void {
         'CREATE VIEW shop.own_status AS SELECT * FROM performance_schema.session_status',
         "CREATE PROCEDURE shop.own_cipher() SHOW STATUS LIKE 'Ssl_cipher'",
         "CREATE PROCEDURE shop.own_reads() SHOW STATUS LIKE 'Handler_read%'",
+        'CREATE PROCEDURE shop.own_sql(q text) BEGIN SET @q = q; PREPARE s FROM @q; EXECUTE s; END',
       )
-      t.after(() =>
-        servers.admin('DROP VIEW shop.own_status', 'DROP PROCEDURE shop.own_cipher', 'DROP PROCEDURE shop.own_reads'),
-      )
+      const drops = ['cipher', 'reads', 'sql'].map((name) => `DROP PROCEDURE shop.own_${name}`)
+      t.after(() => servers.admin('DROP VIEW shop.own_status', ...drops))
       for (const route of ROUTES.slice(1))
-        for (const sql of ['TABLE own_status', 'CALL own_cipher()'])
+        for (const sql of ['TABLE own_status', 'CALL own_cipher()', "CALL own_sql('SHOW STATUS')"])
           await assert.rejects((await servers.connect({}, route)).query(sql), { errno: 1235 }, `${route}: ${sql}`)
       await (await servers.connect()).query('CALL own_reads()')
       await until('the session is pinned', async () => (await servers.pinned()) === 1)
