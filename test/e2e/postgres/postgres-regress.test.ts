@@ -7,7 +7,7 @@
 import assert from 'node:assert/strict'
 import { statfsSync } from 'node:fs'
 import { join } from 'node:path'
-import { after, before, describe, it } from 'node:test'
+import { before, describe, it } from 'node:test'
 import { withSession } from '../../../src/engine/postgres/sql/session.ts'
 import { installed, PostgresInstance } from '../../support/engines/postgres-instance.ts'
 import {
@@ -46,7 +46,6 @@ describe('the regression tests of PostgreSQL', { skip }, () => {
   before(() => {
     suite = new RegressionSuite(regress!)
   })
-  after(() => suite?.[Symbol.dispose]())
 
   const major = (): string => suite.version.split('.')[0] ?? ''
 
@@ -55,7 +54,7 @@ describe('the regression tests of PostgreSQL', { skip }, () => {
     try {
       t.diagnostic(`engine ${instance.place.binaries.version.name}, tests ${suite.version}`)
       t.diagnostic(`file system type 0x${statfsSync(instance.folder).type.toString(16)} (ext4 is 0xef53)`)
-      onDisk = await suite.run('disk', await opened(instance.place.folders.run, instance.configuration.port))
+      onDisk = await suite.run(await opened(instance.place.folders.run, instance.configuration.port))
       // Tests of a later release can crash an engine, because they cover errors that are only fixed there.
       assert.equal(instance.engine.state.name, 'running', 'the engine crashed: the tests may belong to another release')
     } finally {
@@ -69,7 +68,7 @@ describe('the regression tests of PostgreSQL', { skip }, () => {
     await home.up()
     await home.succeeds('cluster', 'create', CLUSTER, '--engine-version', major())
     const { name, port, enginePid } = await home.writer(CLUSTER)
-    onVolume = await suite.run('volume', await opened(join(home.root, 'instances', name, 'run'), port))
+    onVolume = await suite.run(await opened(join(home.root, 'instances', name, 'run'), port))
     assert.equal((await home.writer(CLUSTER)).enginePid, enginePid, 'the engine crashed')
     t.diagnostic(`${onVolume.passed.length} passed in ${onVolume.seconds.toFixed(0)} s`)
     const output = await home.succeeds('volume', 'check', CLUSTER)

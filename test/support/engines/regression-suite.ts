@@ -8,13 +8,10 @@ import {
   cpSync,
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readFileSync,
-  rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { SUPERUSER } from '../../../src/engine/postgres/sql/role-names.ts'
 import { runProgram } from '../filesystem/fuse-mounts.ts'
@@ -51,38 +48,39 @@ function resultsOf(output: string): { passed: string[]; failed: string[] } {
   return { passed: named(true).sort(), failed: named(false).sort() }
 }
 
-export class RegressionSuite implements Disposable {
+export class RegressionSuite {
   /** `15.18` */
   readonly version: string
   readonly #tree: string
-  readonly #folder = mkdtempSync(join(tmpdir(), 'borealis-regress-'))
 
   /** @param regress the folder `src/test/regress` of a source tree that was built */
   constructor(regress: string) {
     this.#tree = join(regress, '..', '..', '..')
     this.version = versionOf(this.#tree)
-    for (const name of [...INPUTS, ...LIBRARIES, 'pg_regress']) {
-      const from = join(regress, name)
-      if (existsSync(from)) cpSync(from, join(this.#folder, name), { recursive: true })
-    }
   }
 
   /** Runs the whole schedule. @throws Error if the tests ended without results */
-  async run(name: string, { socketFolder, port }: Server): Promise<RegressionResults> {
-    const output = join(this.#folder, name)
-    mkdirSync(output)
+  async run({ socketFolder, port }: Server): Promise<RegressionResults> {
+    // An engine's sandbox shows only its own directories.
+    const folder = join(socketFolder, 'regress')
+    const output = join(folder, 'actual')
+    mkdirSync(output, { recursive: true })
+    for (const name of [...INPUTS, ...LIBRARIES, 'pg_regress']) {
+      const from = join(this.#tree, 'src/test/regress', name)
+      if (existsSync(from)) cpSync(from, join(folder, name), { recursive: true })
+    }
     // The tests run as the user of the server, because both read and write the same files.
     const { uid, gid } = statSync(socketFolder)
-    for (const path of [this.#folder, output]) chownSync(path, uid, gid)
+    for (const path of [folder, output]) chownSync(path, uid, gid)
     const startedMs = performance.now()
     const finished = await runProgram(
-      join(this.#folder, 'pg_regress'),
+      join(folder, 'pg_regress'),
       [
-        `--inputdir=${this.#folder}`,
+        `--inputdir=${folder}`,
         `--outputdir=${output}`,
-        `--dlpath=${this.#folder}`,
+        `--dlpath=${folder}`,
         `--bindir=${join(this.#tree, 'src', 'bin', 'psql')}`,
-        `--schedule=${join(this.#folder, 'parallel_schedule')}`,
+        `--schedule=${join(folder, 'parallel_schedule')}`,
         `--host=${socketFolder}`,
         `--port=${port}`,
         `--user=${SUPERUSER}`,
@@ -106,10 +104,6 @@ export class RegressionSuite implements Disposable {
       differences: existsSync(differences) ? readFileSync(differences, 'utf8').replaceAll(output, '') : '',
       seconds: (performance.now() - startedMs) / 1000,
     }
-  }
-
-  [Symbol.dispose](): void {
-    rmSync(this.#folder, { recursive: true, force: true })
   }
 }
 
