@@ -22,9 +22,9 @@ describe('end-to-end files', () => {
     )
   })
 
-  it('that always run fit into the 45 minutes that the other stages leave of CI on 2 cores', () => {
+  it('that always run fit into the 41 minutes that the other stages leave of CI on 2 cores', () => {
     const always = e2eFiles.filter(({ tier }) => tier === 'always')
-    assert.ok(expectedSeconds(always, 3) <= 45 * 60, `${expectedSeconds(always, 3)} s`)
+    assert.ok(expectedSeconds(always, 3) <= 41 * 60, `${expectedSeconds(always, 3)} s`)
     for (const path of SMOKE)
       assert.ok(
         always.some((file) => file.path === path),

@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** Manages clusters through the API of a region with real engines. */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'

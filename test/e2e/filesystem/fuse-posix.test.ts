@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** Compares the mounted file system with a local disk, and runs common programs on it. */
 import assert from 'node:assert/strict'
 import { mkdirSync, statfsSync } from 'node:fs'

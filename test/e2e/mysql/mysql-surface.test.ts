@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** The tables and procedures of Aurora MySQL, as the master user sees them. */
 import assert from 'node:assert/strict'
 import { existsSync, readFileSync } from 'node:fs'

@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** Session state that functions change, compared with a direct connection. `BOREALIS_PLAIN_VERSION` selects the version. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'

@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /**
  * Aurora's functions, roles and settings in unmodified PostgreSQL.
  * BOREALIS_POSTGRES_VERSIONS=14,18 also tests other versions than 17.

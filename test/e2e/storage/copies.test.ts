@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** A region whose number of copies changes, and whose storage nodes are replaced, while a client writes. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
