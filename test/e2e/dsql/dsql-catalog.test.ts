@@ -1,4 +1,4 @@
-// e2e: if-time
+// e2e: always
 /** The catalog of DSQL on two processors. The groups share one cluster, and later ones use the objects of earlier ones. */
 import assert from 'node:assert/strict'
 import { after, before, describe, it } from 'node:test'
