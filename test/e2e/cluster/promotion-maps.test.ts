@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: always, alone
 /**
  * Visibility maps and free space maps, which the WAL describes only in part, stay right through crashes and promotions.
  * `BOREALIS_PROMOTIONS=100` makes the random sequence longer.

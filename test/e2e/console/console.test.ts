@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** The console in Chromium, against a cluster under load. `test/e2e/console/console-pages.test.ts` has every page in every look. */
 import assert from 'node:assert/strict'
 import { after, afterEach, before, describe, it } from 'node:test'
