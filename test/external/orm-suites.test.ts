@@ -5,7 +5,7 @@
  *
  *   node test/external/orm-suites.test.ts --django FOLDER --sqlalchemy FOLDER --sequelize FOLDER [--version 17] [--only TEXT]
  *
- * Each folder is a source tree (docs/develop/how-it-is-tested.md#external-test-suites). A difference is a failure.
+ * Each folder is a source tree (docs/develop/how-it-is-tested.md#external-test-suites). A differing test must pass on the cluster.
  * With `--path pooled`, `split` or `forwarded`, the suites reach the cluster through a pool.
  */
 import assert from 'node:assert/strict'
@@ -48,6 +48,7 @@ interface Suite {
 const PYTHON = process.env.PYTHON ?? 'python3'
 
 const SUITE_DATABASE = 'suite'
+const PASSED = /^(?:ok|PASSED)$/
 /** Compares the durations of an XML parser, which depend only on the machine's load. */
 const IGNORED = /^test_crafted_xml_performance /
 
@@ -152,7 +153,8 @@ async function runSuite(name: string, folder: string, server: Server, only: stri
   })
   const results = new Map<string, string>()
   for (const { groups } of output.matchAll(suite.resultLine)) results.set(groups?.name ?? '', groups?.result ?? '')
-  assert(results.size > 0, `${name}: no test has run\n${output.slice(-5000)}`)
+  const passed = [...results.values()].filter((result) => PASSED.test(result)).length
+  assert(passed > results.size / 4, `${name}: only ${passed} tests have passed\n${output.slice(-5000)}`)
   console.log(
     `${name} on ${server.host}: ${results.size} tests in ${((performance.now() - startedMs) / 1000).toFixed(0)} s`,
   )
@@ -233,7 +235,8 @@ it('the test suites of ORMs have the same results as on a plain server', { skip 
         const [expected, actual] = [onDisk.get(test) ?? 'missing', onCluster.get(test) ?? 'missing']
         if (expected === actual) same++
         else if (!IGNORED.test(test)) {
-          differences++
+          // Some tests of connections fail only on the plain server, which they reach without TCP and passwords.
+          if (!PASSED.test(actual)) differences++
           console.log(`${name}: ${test}: ${expected} on the plain server, ${actual} on the cluster`)
         }
       }
