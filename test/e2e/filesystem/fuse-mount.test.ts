@@ -229,8 +229,8 @@ describe('mounting in a user namespace', { skip }, () => {
     assert.equal(place.mounts, 0)
   })
 
-  for (const who of isRoot ? ['a user', 'root'] : ['a user'])
-    it(`lets a keeper of ${who} exit that is killed with its server while it waits for the mount`, async (t) => {
+  for (const owner of isRoot ? ['a user', 'root'] : ['a user'])
+    it(`does not hang when a blocked keeper and its server are killed, as ${owner}`, async (t) => {
       const found = await OrdinaryUser.find()
       if (typeof found === 'string') return t.skip(found)
       using user = found
@@ -249,7 +249,7 @@ describe('mounting in a user namespace', { skip }, () => {
       keeper.server.kill()
       process.kill(process.pid, 'SIGKILL')`
       const node = [process.execPath, '-e', script] as const
-      const [program = '', ...args] = who === 'root' ? node : [...user.through, ...inOwnNamespaces(node)]
+      const [program = '', ...args] = owner === 'root' ? node : [...user.through, ...inOwnNamespaces(node)]
       const keeper = spawn(program, args, { stdio: ['ignore', 'pipe', 'inherit'] })
       const exited = once(keeper, 'exit').then(([, signal]) => signal)
       await Promise.race([exited, once(keeper.stdout, 'data')])

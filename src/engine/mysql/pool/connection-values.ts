@@ -21,7 +21,7 @@ import { standInFor } from './substitutions.ts'
 export const SERVER_ID_PIN = 'CONNECTION_ID(), which a stored program or a long statement uses'
 const COUNTS = EFFECT.readsRowCount | EFFECT.readsFoundRows
 const VALUES = COUNTS | EFFECT.readsConnectionId | EFFECT.readsTls
-/** Dynamic SQL reads what its caller's strings say. */
+/** A procedure with dynamic SQL may execute its string arguments. */
 const MAY_READ_VALUES = VALUES | EFFECT.runsDynamicSql
 const WARNING_COUNT = /@@(?:\w+\.)?(?:warning|error)_count\b/i
 
