@@ -5,7 +5,7 @@
  *   node test/external/old-kernel.test.ts --kernel FOLDER [--memory-mib N] [--minutes N] [COMMAND]
  *
  * FOLDER is an unpacked kernel package: `dpkg-deb -x linux-image-5.10.0-*-amd64_*.deb FOLDER`. COMMAND is run by `bash
- * -c` in the checkout. The default runs the tests of the file system, and then a region whose writer and reader are
+ * -c` in the checkout. The default runs the tests of the file system and of cgroups, and then a region whose writer is
  * killed. Needs root, qemu-system-x86, busybox-static, kmod, cpio and squashfs-tools.
  */
 import assert from 'node:assert/strict'
@@ -38,6 +38,8 @@ const unpacked = values.kernel
 const DEFAULT_COMMAND = `
 set -e
 node --test test/e2e/filesystem/fuse-mount.test.ts test/e2e/filesystem/fuse-pages.test.ts
+mount -t cgroup2 cgroup /sys/fs/cgroup
+node test/e2e/serverless/engine-cgroups.test.ts
 export BOREALIS_HOME=/tmp/home BOREALIS_HOSTS_FILE=none BOREALIS_LARGE_PAGES=none
 mkdir $BOREALIS_HOME
 ln -s ${enginesFolder(engineHome)} $BOREALIS_HOME/engines
