@@ -35,21 +35,23 @@ const { values, positionals } = parseArgs({
 })
 const unpacked = values.kernel
 
+/** On two emulated CPUs, Node's type stripper often crashes in V8. So the tests get one CPU, and the region runs compiled code. */
 const DEFAULT_COMMAND = `
 set -e
-node --test test/e2e/filesystem/fuse-mount.test.ts test/e2e/filesystem/fuse-pages.test.ts
+export NODE_COMPILE_CACHE=/tmp/compiled
 mount -t cgroup2 cgroup /sys/fs/cgroup
-node test/e2e/serverless/engine-cgroups.test.ts
+taskset -c 0 node --test test/e2e/filesystem/fuse-{mount,pages}.test.ts test/e2e/serverless/engine-cgroups.test.ts
+borealis() { node dist/cli/main.js "$@"; }
 export BOREALIS_HOME=/tmp/home BOREALIS_HOSTS_FILE=none BOREALIS_LARGE_PAGES=none
 mkdir $BOREALIS_HOME
 ln -s ${enginesFolder(engineHome)} $BOREALIS_HOME/engines
-bin/borealis up --detach --readers 1
-bin/borealis psql demo -c 'CREATE TABLE t AS SELECT generate_series(1, 100000) AS n'
-bin/borealis failover demo
-kill -9 $(bin/borealis status --json | node -p 'JSON.parse(fs.readFileSync(0)).instances.find((i) => i.role === "writer").pid')
-until bin/borealis psql demo -Atc 'SELECT sum(n) FROM t' | grep -x 5000050000; do sleep 5; done
-bin/borealis volume check demo
-bin/borealis down`
+borealis up --detach --readers 1
+borealis psql demo -c 'CREATE TABLE t AS SELECT generate_series(1, 100000) AS n'
+borealis failover demo
+kill -9 $(borealis status --json | node -p 'JSON.parse(fs.readFileSync(0)).instances.find((i) => i.role === "writer").pid')
+until borealis psql demo -Atc 'SELECT sum(n) FROM t' | grep -x 5000050000; do sleep 5; done
+borealis volume check demo
+borealis down`
 
 /** The init program: mounts the files of this machine read-only, below a file system in memory. */
 const INIT = `#!/bin/busybox sh
@@ -120,6 +122,7 @@ it('Borealis runs under another kernel', { skip: unpacked === '' && 'needs --ker
     return disk
   }
 
+  execFileSync(process.execPath, [join(ROOT, 'scripts/build.mjs')])
   await ensureTemplate(await installed())
   const machine = [
     ...['-nodefaults', '-no-reboot', '-display', 'none', '-serial', 'stdio', '-smp', '2', '-cpu', 'Westmere'],
