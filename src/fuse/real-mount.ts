@@ -9,6 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { CodedError } from '../system/coded-error.ts'
 import { cString, errno, errorName, libc, NativeBytes } from '../system/libc.ts'
+import { killedWithParent } from '../system/process/parent-death.ts'
 import { negotiate, RECEIVE_BYTES } from './init.ts'
 import { LINUX_MIN } from './kernel-abi.ts'
 import { Request } from './request.ts'
@@ -213,15 +214,14 @@ const run = promisify(execFile)
  */
 export async function unmount(path: string, mode: UnmountMode = 'detach'): Promise<void> {
   if (mode === 'cut' && cutHere(path)) return
-  const endWithParent = ['--pdeathsig', 'KILL', '--']
   const options = { timeout: UNMOUNT_MS_MAX, killSignal: 'SIGKILL' } as const
   try {
     // It must not access the mount, which may have no server, nor search for helpers of this file system type.
     const umount = ['umount', '--no-canonicalize', '--internal-only', '--lazy', path]
-    await run('setpriv', [...endWithParent, ...umount], options)
+    await run(...killedWithParent(umount), options)
   } catch {
     const program = join(import.meta.dirname, 'unmount-main.ts')
-    await run('setpriv', [...endWithParent, process.execPath, program, path], options)
+    await run(...killedWithParent([process.execPath, program, path]), options)
   }
 }
 

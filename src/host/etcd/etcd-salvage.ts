@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { etcdAccessFrom } from '../../system/etcd/etcd-access-file.ts'
 import { EtcdClient, EtcdError } from '../../system/etcd/etcd-client.ts'
+import { killedWithParent } from '../../system/process/parent-death.ts'
 import { UserError } from '../../system/user-error.ts'
 import { type EtcdBackup, readBackup } from '../../volume/registry/real-etcd-backup.ts'
 import { type Home, logFile } from '../home/home.ts'
@@ -46,7 +47,7 @@ export async function readMemberData(home: Home, machine: Machine): Promise<Etcd
   ]
   const logPath = logFile(home, 'etcd')
   const log = openSync(logPath, 'a', 0o600)
-  const member = spawn('setpriv', ['--pdeathsig', 'KILL', program, ...args], {
+  const member = spawn(...killedWithParent([program, ...args]), {
     env: { ...ETCD_ENVIRONMENT, PATH: process.env.PATH },
     stdio: ['ignore', log, log],
   })

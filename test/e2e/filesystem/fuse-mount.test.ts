@@ -160,7 +160,10 @@ describe('a killed server', { skip }, () => {
       const killed = `const { unmount } = await import(process.argv[1])
         void unmount(process.argv[2], process.argv[3])
         process.kill(process.pid, 'SIGKILL')`
-      await once(spawn(process.execPath, ['-e', killed, REAL_MOUNT, place.path, mode]), 'exit')
+      const slowSetpriv = `#!/bin/sh\nsleep 0.5; PATH='${process.env.PATH}' exec setpriv "$@"`
+      writeFileSync(place.beside('setpriv'), slowSetpriv, { mode: 0o755 })
+      const env = { PATH: `${place.root}:${process.env.PATH}` }
+      await once(spawn(process.execPath, ['-e', killed, REAL_MOUNT, place.path, mode], { env }), 'exit')
       const fd = await openAndMount(place.path)
       try {
         await until('no other process uses the path', () => !hasProcessFor(place.path))
