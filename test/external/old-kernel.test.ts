@@ -5,8 +5,8 @@
  *   node test/external/old-kernel.test.ts --kernel FOLDER [--memory-mib N] [--minutes N] [COMMAND]
  *
  * FOLDER is an unpacked kernel package: `dpkg-deb -x linux-image-5.10.0-*-amd64_*.deb FOLDER`. COMMAND is run by `bash
- * -c` in the checkout. The default runs the tests of the file system and of cgroups, and then a region whose writer is
- * killed. Needs root, qemu-system-x86, busybox-static, kmod, cpio and squashfs-tools.
+ * -c` in the checkout. The default runs a region whose writer is killed, and then the tests of the file system and of
+ * cgroups. Needs root, qemu-system-x86, busybox-static, kmod, cpio and squashfs-tools.
  */
 import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'
@@ -40,18 +40,17 @@ const DEFAULT_COMMAND = `
 set -e
 export NODE_COMPILE_CACHE=/tmp/compiled
 mount -t cgroup2 cgroup /sys/fs/cgroup
-taskset -c 0 node --test test/e2e/filesystem/fuse-{mount,pages}.test.ts test/e2e/serverless/engine-cgroups.test.ts
-borealis() { node dist/cli/main.js "$@"; }
-export BOREALIS_HOME=/tmp/home BOREALIS_HOSTS_FILE=none BOREALIS_LARGE_PAGES=none
-mkdir $BOREALIS_HOME
-ln -s ${enginesFolder(engineHome)} $BOREALIS_HOME/engines
+borealis() { BOREALIS_HOME=/tmp/home BOREALIS_HOSTS_FILE=none BOREALIS_LARGE_PAGES=none node dist/cli/main.js "$@"; }
+mkdir /tmp/home
+ln -s ${enginesFolder(engineHome)} /tmp/home/engines
 borealis up --detach --readers 1
 borealis psql demo -c 'CREATE TABLE t AS SELECT generate_series(1, 100000) AS n'
 borealis failover demo
 kill -9 $(borealis status --json | node -p 'JSON.parse(fs.readFileSync(0)).instances.find((i) => i.role === "writer").pid')
 until borealis psql demo -Atc 'SELECT sum(n) FROM t' | grep -x 5000050000; do sleep 5; done
 borealis volume check demo
-borealis down`
+borealis down
+taskset -c 0 node --test test/e2e/filesystem/fuse-{mount,pages}.test.ts test/e2e/serverless/engine-cgroups.test.ts`
 
 /** The init program: mounts the files of this machine read-only, below a file system in memory. */
 const INIT = `#!/bin/busybox sh
