@@ -14,6 +14,7 @@ import { once } from 'node:events'
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { homedir, tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
+import { createInterface } from 'node:readline'
 import { it } from 'node:test'
 import { parseArgs } from 'node:util'
 import { enginesFolder } from '../../src/engine/installation/engines-folder.ts'
@@ -141,9 +142,9 @@ it('Borealis runs under another kernel', { skip: unpacked === '' && 'needs --ker
   process.on('exit', () => qemu.kill('SIGKILL'))
   const limit = setTimeout(() => qemu.kill('SIGKILL'), Number(values.minutes) * 60_000)
   let status = '1'
-  qemu.stdout.setEncoding('utf8').on('data', (text: string) => {
-    process.stdout.write(text)
-    status = /^status (\d+)/m.exec(text)?.[1] ?? status
+  createInterface({ input: qemu.stdout }).on('line', (line) => {
+    console.log(line)
+    status = /^status (\d+)/.exec(line)?.[1] ?? status
   })
   await once(qemu, 'close')
   clearTimeout(limit)
