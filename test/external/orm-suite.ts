@@ -81,7 +81,7 @@ async function runSuite(suite: Suite, folder: string, server: Server, only: stri
   return results
 }
 
-/** What a suite expects to exist, created by the user who runs it. */
+/** Creates the databases, schemas and extensions of a suite, as the user who runs it. */
 async function prepare(suite: Suite, connect: (database: string) => Promise<pg.Client>): Promise<void> {
   const run = async (database: string, statements: readonly string[]): Promise<void> => {
     const client = await connect(database)
