@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
-import { rmSync } from 'node:fs'
+import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { temporaryCheckout } from '../../test/support/harness/temporary-checkout.ts'
-import { Inputs } from './inputs.ts'
+import { Inputs, RELEASE_PROGRESS } from './inputs.ts'
 import { Progress } from './progress.ts'
 import { ONE_PASSED } from './tally.ts'
 
@@ -25,21 +25,35 @@ const FILES = {
 const CHEAP = ['lint', UNIT]
 const ALL = [...CHEAP, 'sim', A, B, BOTH]
 
+const progressOf = (root: string) => new Progress({ file: join(root, RELEASE_PROGRESS), inputs: new Inputs(root) })
+
 /** @param content undefined: the file is deleted @returns the results that must be repeated after the change */
 function repeatedAfter(path: string, content: string | undefined): string[] {
   using checkout = temporaryCheckout(FILES)
-  const progress = () =>
-    new Progress({ file: join(checkout.path, 'node_modules/progress.json'), inputs: new Inputs(checkout.path) })
-  const before = progress()
+  const before = progressOf(checkout.path)
   for (const name of ALL) before.note(name, name === A ? { ...ONE_PASSED, skipped: 1 } : ONE_PASSED)
   if (content === undefined) rmSync(join(checkout.path, path))
   else checkout.write(path, content)
-  const after = progress()
+  const after = progressOf(checkout.path)
   return ALL.filter((name) => after.passed(name) === undefined)
 }
 
 describe('a run that continues repeats', () => {
   it('nothing without a change', () => assert.deepEqual(repeatedAfter(A, FILES[A]), []))
+
+  it('nothing that concurrent runs have passed in another checkout', () => {
+    using first = temporaryCheckout(FILES)
+    const [one, other] = [progressOf(first.path), progressOf(first.path)]
+    one.note(A, ONE_PASSED)
+    other.note(B, ONE_PASSED)
+    using second = temporaryCheckout(FILES)
+    second.write(RELEASE_PROGRESS, readFileSync(join(first.path, RELEASE_PROGRESS), 'utf8'))
+    const continued = progressOf(second.path)
+    assert.deepEqual(
+      ALL.filter((name) => continued.passed(name)),
+      [A, B],
+    )
+  })
 
   it('the short stages after a new declaration', () =>
     assert.deepEqual(repeatedAfter(A, FILES[A].replace('always', 'release, alone')), CHEAP))

@@ -9,6 +9,11 @@ import { allUsedBy, findUses, type Uses } from './dependents.ts'
 import { RESULTS_FILE } from './results.ts'
 import type { Tally } from './tally.ts'
 
+/** The passes of an unfinished release. Once they are committed, any checkout can continue it. */
+export const RELEASE_PROGRESS = 'scripts/release/progress.jsonl'
+/** The files that runs write, which no result depends on. */
+export const RECORDS = [RESULTS_FILE, RELEASE_PROGRESS]
+
 const FIXTURES = 'test/fixtures/'
 const ALLOWED_SKIPS = 'scripts/checks/allowed-skips.ts'
 const SIMULATOR_RESULTS = ['sim', 'sim/mutants.test.ts']
@@ -26,7 +31,7 @@ function listFiles(root: string): string[] {
   const args = ['ls-files', '-z', '--cached', '--others', '--exclude-standard']
   return execFileSync('git', args, { cwd: root, encoding: 'utf8', maxBuffer: 64 * 2 ** 20 })
     .split('\0')
-    .filter((path) => path !== RESULTS_FILE && statSync(join(root, path), { throwIfNoEntry: false })?.isFile())
+    .filter((path) => !RECORDS.includes(path) && statSync(join(root, path), { throwIfNoEntry: false })?.isFile())
     .sort()
 }
 

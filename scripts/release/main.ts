@@ -1,6 +1,7 @@
 /** `npm run release -- VERSION`: prepares a release, unless a test or an upgrade fails. It continues an earlier attempt. */
 import { join } from 'node:path'
 import { UserError } from '../../src/system/user-error.ts'
+import { RELEASE_PROGRESS } from '../checks/inputs.ts'
 import { checkWithTally, checkWithTool } from '../checks/program.ts'
 import { buildPackages } from './packages.ts'
 import { PACKER, provideHomes } from './packed-homes.ts'
@@ -26,13 +27,11 @@ if (version === undefined || version.startsWith('-') || rest.length > 0) {
 }
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => process.exit(1))
 
-const progress = join(ROOT, 'node_modules/.cache', `release-${version}-tests.json`)
-
 try {
   await prepareRelease(ROOT, version, new Date().toISOString().slice(0, 10), {
     packHomes: () => provideHomes(ROOT, version, () => packHomes(version)),
-    testUpgrades: () => npmTest('--release', '--progress', progress, '--only', 'e2e', UPGRADES),
-    testEverything: () => npmTest('--release', '--progress', progress),
+    testUpgrades: () => npmTest('--release', '--progress', RELEASE_PROGRESS, '--only', 'e2e', UPGRADES),
+    testEverything: () => npmTest('--release', '--progress', RELEASE_PROGRESS),
     buildPackages: () => buildPackages(ROOT, version),
   })
   console.log(

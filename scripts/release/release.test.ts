@@ -2,8 +2,9 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { describe, it } from 'node:test'
+import { RELEASE_PROGRESS } from '../checks/inputs.ts'
 import { NOTHING, ONE_FAILED, ONE_PASSED } from '../checks/tally.ts'
 import { prepareRelease, type ReleaseSteps } from './release.ts'
 
@@ -13,7 +14,8 @@ function checkout(changes = CHANGES) {
   const folder = mkdtempDisposableSync(join(tmpdir(), 'borealis-release-'))
   const git = (...args: string[]) => execFileSync('git', args, { cwd: folder.path, encoding: 'utf8' })
   const write = (name: string, text: string) => writeFileSync(join(folder.path, name), text)
-  mkdirSync(join(folder.path, 'test/fixtures'), { recursive: true })
+  for (const name of ['test/fixtures', dirname(RELEASE_PROGRESS)])
+    mkdirSync(join(folder.path, name), { recursive: true })
   write('CHANGELOG.md', changes)
   write('package.json', '{"version":"0.9.0"}')
   write('package-lock.json', '{"version":"0.9.0","packages":{"":{"version":"0.9.0"},"pg":{"version":"0.9.0"}}}')
@@ -55,6 +57,15 @@ describe('preparing a release', () => {
     await assert.rejects(project.release('0.10.0', { buildPackages, testEverything: async () => ONE_FAILED }))
     await project.release('0.11.0', { buildPackages })
     assert.deepEqual(built, ['0.11.0'])
+  })
+
+  it('keeps the passes of earlier attempts until it succeeds', async () => {
+    using project = checkout()
+    project.write(RELEASE_PROGRESS, 'passes')
+    await assert.rejects(project.release('1.0.0', { testEverything: async () => ONE_FAILED }), /all tests must pass/)
+    assert.equal(project.read(RELEASE_PROGRESS), 'passes')
+    await project.release('1.0.0')
+    assert.throws(() => project.read(RELEASE_PROGRESS), { code: 'ENOENT' })
   })
 
   const refusals: [string, string, Partial<ReleaseSteps>, RegExp][] = [

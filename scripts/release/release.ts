@@ -1,10 +1,10 @@
 /** Prepares a release in a checkout: its version, its section of the change log, the homes that later versions must open, and its packages. */
 
 import { execFileSync } from 'node:child_process'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { UserError } from '../../src/system/user-error.ts'
-import { RESULTS_FILE } from '../checks/results.ts'
+import { RECORDS, RELEASE_PROGRESS } from '../checks/inputs.ts'
 import { type Tally, tallyLine } from '../checks/tally.ts'
 
 export interface ReleaseSteps {
@@ -38,12 +38,12 @@ function releasedTexts(root: string, version: string, date: string): string[] {
   ]
 }
 
-/** Changes files, but does not commit them. @throws UserError when it refuses; nothing has changed then */
+/** Changes files, but does not commit them. @throws UserError when it refuses; only `RECORDS` have changed then */
 export async function prepareRelease(root: string, version: string, date: string, steps: ReleaseSteps): Promise<void> {
   const git = (...args: readonly string[]): string => execFileSync('git', args, { cwd: root, encoding: 'utf8' })
   const texts = releasedTexts(root, version, date)
   // An earlier attempt has recorded its passes.
-  if (git('status', '--porcelain', '--', `:!${RESULTS_FILE}`) !== '')
+  if (git('status', '--porcelain', '--', ...RECORDS.map((path) => `:!${path}`)) !== '')
     throw new UserError('there are uncommitted changes: commit them first')
 
   const undo = (): void => {
@@ -61,6 +61,7 @@ export async function prepareRelease(root: string, version: string, date: string
     const tests = await steps.testEverything()
     if (tests.passed === 0 || tests.failed > 0) throw new UserError(`all tests must pass: ${tallyLine(tests)}`)
     await steps.buildPackages(version)
+    rmSync(join(root, RELEASE_PROGRESS), { force: true })
   } catch (error) {
     undo()
     throw error
