@@ -19,7 +19,7 @@ import { type RunOptions, runJobs } from './test-files.ts'
 const MINUTE_MS = 60_000
 
 /** Optional files of `--all` end by then. The rest of CI's hour is for the installation of packages and for wrong estimates. */
-const DEADLINE_MINUTES = 57
+const DEADLINE_MINUTES = 55
 /** One more than there are cores, as tests wait now and then. */
 const AT_ONCE = availableParallelism() + 1
 
