@@ -32,6 +32,20 @@ describe('jobs', () => {
     await lane.stop()
   })
 
+  it('are looked for again after a pause if their records cannot be read', async () => {
+    const errors: string[] = []
+    let looks = 0
+    const lane = new JobLane(
+      () => (++looks === 1 ? assert.fail('damaged') : undefined),
+      (key) => errors.push(key),
+    )
+    lane.start()
+    await until('the failure is reported', () => errors.length > 0)
+    assert.deepEqual([looks, lane.problems], [1, ['looking for jobs: damaged']])
+    await until('it is over', () => lane.problems.length === 0)
+    await lane.stop()
+  })
+
   it('that no longer exist are not reported as problems', async () => {
     let exists = true
     const fails = () => Promise.reject(new Error('no'))

@@ -8,6 +8,8 @@ export interface Job {
   readonly run: () => Promise<void>
 }
 
+/** The key for failures of `next`, such as a record that cannot be read. */
+const LOOKING = 'looking for jobs'
 const RETRY_MS_MIN = 1000
 const RETRY_MS_MAX = 60_000
 
@@ -56,11 +58,16 @@ export class JobLane {
     this.#isWoken = true
     if (this.#isStopped || this.#running !== undefined) return
     clearTimeout(this.#timer)
-    this.#running = this.#runAll().finally(() => {
-      this.#running = undefined
-      // Woken after the last look.
-      if (this.#isWoken) this.wake()
-    })
+    this.#running = this.#runAll()
+      .catch((error: unknown) => {
+        this.#recordFailure(LOOKING, error)
+        this.#wakeForRetry([LOOKING])
+      })
+      .finally(() => {
+        this.#running = undefined
+        // Woken after the last look.
+        if (this.#isWoken) this.wake()
+      })
   }
 
   /** Starts no more jobs, and resolves when the running one has ended. */
@@ -81,9 +88,10 @@ export class JobLane {
         existing.add(key)
         return (this.#failures.get(key)?.retryAtMs ?? 0) <= nowMs
       })
+      this.#failures.delete(LOOKING)
       if (job === undefined) {
         for (const key of this.#failures.keys()) if (!existing.has(key)) this.#failures.delete(key)
-        return this.#wakeForRetry()
+        return this.#wakeForRetry([...this.#failures.keys()])
       }
       try {
         await job.run()
@@ -102,9 +110,9 @@ export class JobLane {
     if (before?.message !== message) this.#onFailure(key, error)
   }
 
-  #wakeForRetry(): void {
-    if (this.#failures.size === 0) return
-    const retryAtMs = Math.min(...[...this.#failures.values()].map((failure) => failure.retryAtMs))
+  #wakeForRetry(keys: readonly string[]): void {
+    if (keys.length === 0) return
+    const retryAtMs = Math.min(...keys.map((key) => this.#failures.get(key)?.retryAtMs ?? 0))
     // Timers can fire slightly early, and a job may have become due since it was looked for.
     const pauseMs = Math.max(0, retryAtMs - performance.now()) + 1
     this.#timer = setTimeout(() => this.wake(), pauseMs).unref()
