@@ -6,7 +6,7 @@ import assert from 'node:assert/strict'
 import type pg from 'pg'
 import { pause, until } from '../support/harness/waiting.ts'
 import { permanentError } from '../support/load/eager-clients.ts'
-import { type Guarantee, ledgerProblems, type Outcome } from './checks/ledger.ts'
+import { type Guarantee, ledgerProblems, type Write } from './checks/ledger.ts'
 
 export type Query = (sql: string) => Promise<readonly Readonly<Record<string, unknown>>[]>
 
@@ -48,7 +48,7 @@ interface RecordedWrite {
   readonly id: number
   readonly client: string
   readonly sentMs: number
-  outcome: Outcome
+  outcome: Write['outcome']
   settledMs?: number
 }
 
@@ -201,17 +201,10 @@ export class Ledger<Client = void> implements Disposable, AsyncDisposable {
 
   /** Checks the rows that a client sees, which count as committed from now on, and the errors and reads of all. @returns as `checkIn` */
   check(client: Client, guarantee?: Guarantee): Promise<number> {
-    return this.checkIn(async (sql) => {
-      const rows = await this.query(client, sql)
-      const seen = new Set(rows.map(({ id }) => Number(id)))
-      for (const write of this.writes)
-        if (write.outcome === 'unknown' && seen.has(write.id))
-          Object.assign(write, { outcome: 'committed', settledMs: Date.now() })
-      return rows
-    }, guarantee)
+    return this.checkIn((sql) => this.query(client, sql), guarantee)
   }
 
-  /** @returns the number of rows that are lost as the guarantee allows. Later checks do not expect them */
+  /** @returns the number of rows that are lost as the guarantee allows. They must never return */
   async checkIn(query: Query, guarantee: Guarantee = {}): Promise<number> {
     const { table, column, forbidden } = this.#options
     const writes = structuredClone(this.writes)
@@ -226,9 +219,12 @@ export class Ledger<Client = void> implements Disposable, AsyncDisposable {
     ]
     assert.deepEqual(problems.slice(0, PROBLEMS_SHOWN), [])
     const present = new Set(ids)
+    for (const write of this.writes)
+      if (write.outcome === 'unknown' && present.has(write.id))
+        Object.assign(write, { outcome: 'committed', settledMs: Date.now() })
     const lost = this.writes.filter(({ id }, i) => writes[i]?.outcome === 'committed' && !present.has(id))
     for (const write of lost) {
-      write.outcome = 'unknown'
+      write.outcome = 'abandoned'
       this.acknowledged.delete(write.id)
     }
     return lost.length

@@ -1,8 +1,13 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { ledgerProblems, type Outcome } from './ledger.ts'
+import { ledgerProblems, type Write } from './ledger.ts'
 
-const OUTCOMES: Readonly<Record<string, Outcome>> = { c: 'committed', f: 'failed', u: 'unknown' }
+const OUTCOMES: Readonly<Record<string, Write['outcome']>> = {
+  c: 'committed',
+  f: 'failed',
+  u: 'unknown',
+  a: 'abandoned',
+}
 
 /** @param outcomes a letter for each write. Write N lasts from 10 N to 10 N + 5 ms */
 function check(outcomes: string, ids: readonly number[], completeUntilMs = Number.POSITIVE_INFINITY): string {
@@ -31,6 +36,7 @@ describe('a ledger', () => {
   it('may lack only its last writes, after the time that a recovery has announced', () => {
     assert.equal(check('ccc', [0], 10), '')
     assert.equal(check('ccc', [0], 20), 'lost: entry 1 was acknowledged')
+    assert.equal(check('ca', [0, 1]), 'phantom: entry 1 was lost, and has returned')
     assert.equal(check('ccu', [0, 2], 10), 'gap: entry 1 is lost, but the later 2 exists')
   })
 })

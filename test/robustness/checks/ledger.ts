@@ -5,7 +5,8 @@ export type Outcome = 'committed' | 'failed' | 'unknown'
 
 export interface Write {
   readonly id: number
-  readonly outcome: Outcome
+  /** `abandoned`: a recovery has lost the commit, as it had announced. */
+  readonly outcome: Outcome | 'abandoned'
   /** Wall-clock times. Only a guarantee with `completeUntilMs` needs them. */
   readonly sentMs?: number
   readonly settledMs?: number
@@ -40,6 +41,7 @@ export function ledgerProblems(
   const latest = writes.findLast(({ id }) => rows.has(id))
   for (const { id, outcome, settledMs = 0 } of writes) {
     if (outcome === 'failed' && rows.has(id)) problems.push(`phantom: entry ${id} had failed`)
+    if (outcome === 'abandoned' && rows.has(id)) problems.push(`phantom: entry ${id} was lost, and has returned`)
     if (outcome !== 'committed' || rows.has(id)) continue
     if (settledMs < completeUntilMs) problems.push(`lost: entry ${id} was acknowledged`)
     else if (settledMs < (latest?.sentMs ?? 0))
