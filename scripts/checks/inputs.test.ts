@@ -55,6 +55,19 @@ describe('a run that continues repeats', () => {
     )
   })
 
+  it('what has passed while one of its files was edited', () => {
+    using checkout = temporaryCheckout(FILES)
+    const before = progressOf(checkout.path)
+    checkout.write(B, 'edited')
+    for (const name of ALL) before.note(name, ONE_PASSED)
+    checkout.write(B, FILES[B])
+    const after = progressOf(checkout.path)
+    assert.deepEqual(
+      ALL.filter((name) => !after.passed(name)),
+      [...CHEAP, B, BOTH],
+    )
+  })
+
   it('the short stages after a new declaration', () =>
     assert.deepEqual(repeatedAfter(A, FILES[A].replace('always', 'release, alone')), CHEAP))
 

@@ -35,19 +35,25 @@ function listFiles(root: string): string[] {
     .sort()
 }
 
+const modifiedAt = (file: string): number | undefined => statSync(file, { throwIfNoEntry: false })?.mtimeMs
+
 /** The files of a checkout at one moment, with uncommitted changes. */
 export class Inputs {
+  readonly #root: string
   readonly #paths: readonly string[]
+  readonly #times = new Map<string, number | undefined>()
   /** The hash of each file, without the declaration of an end-to-end test. */
   readonly #hashes = new Map<string, string>()
   readonly #everything: string
   readonly #uses: Uses
 
   constructor(root: string) {
+    this.#root = root
     this.#paths = listFiles(root)
     const sources: SourceFile[] = []
     const exact: string[] = []
     for (const path of this.#paths) {
+      this.#times.set(path, modifiedAt(join(root, path)))
       const content = readFileSync(join(root, path))
       const text = path.endsWith('.ts') && countsOnlyIfUsed(path) ? content.toString() : undefined
       exact.push(path, hash('sha1', content))
@@ -75,14 +81,28 @@ export class Inputs {
   }
 
   /** @param name a stage, or the test files of a process */
-  hashOfResult(name: string, { skipped }: Tally): string {
+  hashOfResult(name: string, tally: Tally): string {
+    const programs = this.#programsOf(name, tally)
+    return programs ? this.hashOf(programs) : this.#everything
+  }
+
+  /** Returns those of these files that were written or deleted since they were hashed, even if the edit was undone. */
+  edited(paths = this.#paths): string[] {
+    return paths.filter((path) => modifiedAt(join(this.#root, path)) !== this.#times.get(path))
+  }
+
+  /** Returns the edited files that a result can depend on. */
+  editedFor(name: string, tally: Tally): string[] {
+    const programs = this.#programsOf(name, tally)
+    return this.edited(programs && this.filesOf(programs))
+  }
+
+  /** @returns undefined if the result depends on all files */
+  #programsOf(name: string, { skipped }: Tally): string[] | undefined {
     const skips = skipped > 0 ? [ALLOWED_SKIPS] : []
     // The simulator loads its scenarios by computed names.
-    if (SIMULATOR_RESULTS.includes(name))
-      return this.hashOf([...this.#paths.filter((path) => /^sim\/.*\.ts$/.test(path)), ...skips])
+    if (SIMULATOR_RESULTS.includes(name)) return [...this.#paths.filter((path) => /^sim\/.*\.ts$/.test(path)), ...skips]
     // The other stages are short, and some of their tests read the whole repository.
-    return /^test\/(e2e|external|robustness\/scenarios)\//.test(name)
-      ? this.hashOf([...name.split(' '), ...skips])
-      : this.#everything
+    return /^test\/(e2e|external|robustness\/scenarios)\//.test(name) ? [...name.split(' '), ...skips] : undefined
   }
 }

@@ -17,7 +17,7 @@ interface Storage {
   readonly file: string
   /** A pass counts only for runs with the same cases and the same allowed skips. */
   readonly mode?: string
-  readonly inputs: Pick<Inputs, 'hashOfResult'>
+  readonly inputs: Pick<Inputs, 'hashOfResult' | 'editedFor'>
 }
 
 function readPasses(file: string): Passed[] {
@@ -52,6 +52,11 @@ export class Progress {
   note(name: string, tally: Tally): void {
     if (this.#storage === undefined || tally.failed > 0 || tally.passed === 0 || this.passed(name)) return
     const { file, inputs, mode } = this.#storage
+    const [edited] = inputs.editedFor(name, tally)
+    if (edited !== undefined) {
+      console.log(`this pass does not count for later runs, as ${edited} was edited meanwhile`)
+      return
+    }
     const pass = { name, mode, inputs: inputs.hashOfResult(name, tally), tally }
     this.#passed.push(pass)
     mkdirSync(dirname(file), { recursive: true })

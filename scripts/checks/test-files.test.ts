@@ -37,7 +37,7 @@ function project(files: Readonly<Record<string, string>>) {
       import { Progress } from ${moduleAt('progress.ts')}
       import { runJobs } from ${moduleAt('test-files.ts')}
       const results = []
-      const inputs = { hashOfResult: (name) => String(name === '${changed}') }
+      const inputs = { hashOfResult: (name) => String(name === '${changed}'), editedFor: () => [] }
       const outcome = await runJobs(${JSON.stringify(jobs.map((job) => ({ isAlone: false, isRequired: true, ...job })))}, {
         atOnce: 1, deadlineSeconds: 1000, isStrict: ${isStrict}, progress: new Progress({ file: 'progress.json', inputs }),
         limitsOf: () => ({ testMs: 100_000, processMs: ${processMs} }),
@@ -155,6 +155,12 @@ describe('test files', () => {
     files.run()
     const { tally, starts } = files.run({ changed: 'c.mjs' })
     assert.deepEqual([tally, starts], [{ passed: 3, failed: 0, skipped: 0 }, 'abcbc'])
+  })
+
+  it('that lacked something for a test run again when a run continues', () => {
+    using files = project({ a: `${PASSES}; it('is skipped first', { skip: isFirst }, () => {})` })
+    files.run()
+    assert.deepEqual(files.run().tally, { passed: 2, failed: 0, skipped: 0 })
   })
 
   it('share a process unless they use the machine', () => {

@@ -110,10 +110,11 @@ export async function runJobs(jobs: readonly Job[], options: RunOptions): Promis
     outcomes.push(outcome)
     // The run may be interrupted before its summary.
     for (const { command } of outcome.failures) console.log(`repeat: ${command}`)
-    progress.note(keyOf(job), outcome.tally)
     const { passed, failed } = outcome.tally
     const isComplete = attempt.skipped.every((line) => isAllowedSkip(line) && !LACKS_SOURCES.test(line))
-    if (passed > 0 && failed === 0 && isComplete) options.onPass?.(job.paths, attempt.seconds)
+    if (passed === 0 || failed > 0 || !isComplete) return
+    progress.note(keyOf(job), outcome.tally)
+    options.onPass?.(job.paths, attempt.seconds)
   }
 
   while (queue.length + running.size > 0) {

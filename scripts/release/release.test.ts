@@ -85,6 +85,15 @@ describe('preparing a release', () => {
       assert.equal(project.changed(), '')
     })
 
+  it('refuses to build files that were edited during the tests', async () => {
+    using project = checkout()
+    const testEverything = async () => {
+      project.write('package.json', '{}')
+      return ONE_PASSED
+    }
+    await assert.rejects(project.release('1.0.0', { testEverything }), /package\.json was edited/)
+  })
+
   it('refuses uncommitted changes, and keeps them', async () => {
     using project = checkout()
     project.write('CHANGELOG.md', `${CHANGES}mine`)

@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { UserError } from '../../src/system/user-error.ts'
-import { RECORDS, RELEASE_PROGRESS } from '../checks/inputs.ts'
+import { Inputs, RECORDS, RELEASE_PROGRESS } from '../checks/inputs.ts'
 import { type Tally, tallyLine } from '../checks/tally.ts'
 
 export interface ReleaseSteps {
@@ -54,12 +54,15 @@ export async function prepareRelease(root: string, version: string, date: string
   try {
     for (const [i, name] of CHANGED_FILES.entries()) writeFileSync(join(root, name), texts[i] ?? '')
     await steps.packHomes(version)
+    const tested = new Inputs(root)
     const upgrades = await steps.testUpgrades()
     // A skipped test proves nothing, for example on a machine that cannot mount file systems.
     if (upgrades.passed === 0 || upgrades.failed + upgrades.skipped > 0)
       throw new UserError(`all tests of upgrades must run and pass: ${tallyLine(upgrades)}`)
     const tests = await steps.testEverything()
     if (tests.passed === 0 || tests.failed > 0) throw new UserError(`all tests must pass: ${tallyLine(tests)}`)
+    const [edited] = tested.edited()
+    if (edited !== undefined) throw new UserError(`${edited} was edited during the tests`)
     await steps.buildPackages(version)
     rmSync(join(root, RELEASE_PROGRESS), { force: true })
   } catch (error) {
