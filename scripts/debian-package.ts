@@ -6,6 +6,7 @@ import { execFileSync } from 'node:child_process'
 import {
   chmodSync,
   copyFileSync,
+  existsSync,
   mkdirSync,
   mkdtempDisposableSync,
   readFileSync,
@@ -58,9 +59,15 @@ function place(name: string): string {
 
 const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as { version: string }
 const architecture = run('dpkg', '--print-architecture')
-if (tarball === undefined) run('npm', 'pack', '--silent', '--pack-destination', work.path)
+if (tarball === undefined) run('npm', 'pack', '--silent', '--ignore-scripts=false', '--pack-destination', work.path)
 const packed = resolve(callerDirectory, tarball ?? join(work.path, `borealis-${version}.tgz`))
-run('npm', 'install', '--global', '--prefix', join(tree, 'opt/borealis'), '--include=optional', packed)
+// The tarball has no lockfile, so `npm install` could choose other indirect dependencies than the tested ones.
+const lockfile = place('opt/borealis/lib/node_modules/borealis/package-lock.json')
+const installed = dirname(lockfile)
+copyFileSync(join(ROOT, 'package-lock.json'), lockfile)
+// npm gives all files one fixed date, but an upgrade recognises changed extensions by their dates.
+run('tar', '--extract', '--touch', '--strip-components=1', '--file', packed, '--directory', installed)
+run('npm', 'ci', '--prefix', installed, '--omit=dev', '--include=optional', '--ignore-scripts', '--no-audit')
 
 for (const [source, name, mode] of FILES) {
   const path = place(name)
@@ -68,6 +75,11 @@ for (const [source, name, mode] of FILES) {
   chmodSync(path, mode)
 }
 for (const [name, target] of LINKS) symlinkSync(target, place(name))
+
+// npm ignores failed downloads of optional packages, which contain Node and the native CRC code.
+const node = join(tree, 'opt/borealis/bin/node')
+if (!existsSync(node)) throw new Error(`npm could not install node-linux-${process.arch}`)
+run(node, join(installed, 'node_modules/@node-rs/crc32'))
 
 const fields: Record<string, string | number> = {
   // In Debian, a tilde sorts before the release.

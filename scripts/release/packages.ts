@@ -28,7 +28,9 @@ export async function buildPackages(root: string, version: string): Promise<void
   for (const each of [directory, partial]) rmSync(each, { recursive: true, force: true })
   mkdirSync(partial, { recursive: true })
   try {
-    await build('the npm tarball', ['npm', 'pack', root, '--loglevel=error', '--pack-destination', partial])
+    // A script compiles the source, whatever the user has configured.
+    const options = ['--ignore-scripts=false', '--loglevel=error', '--pack-destination', partial]
+    await build('the npm tarball', ['npm', 'pack', root, ...options])
     const tarball = join(partial, `borealis-${version}.tgz`)
     await build('the Debian package', [process.execPath, join(root, DEBIAN_BUILDER), partial, tarball])
     writeFileSync(join(partial, 'SHA256SUMS'), checksumsOf(partial))
