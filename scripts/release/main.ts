@@ -5,7 +5,7 @@ import { RELEASE_PROGRESS } from '../checks/inputs.ts'
 import { checkWithTally, checkWithTool } from '../checks/program.ts'
 import { buildPackages } from './packages.ts'
 import { PACKER, provideHomes } from './packed-homes.ts'
-import { prepareRelease } from './release.ts'
+import { prepareRelease, refuseTestSettings } from './release.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 /** Only for a run that hangs: each test has a limit of its own. */
@@ -28,6 +28,7 @@ if (version === undefined || version.startsWith('-') || rest.length > 0) {
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => process.exit(1))
 
 try {
+  refuseTestSettings(process.env)
   await prepareRelease(ROOT, version, new Date().toISOString().slice(0, 10), {
     packHomes: () => provideHomes(ROOT, version, () => packHomes(version)),
     testUpgrades: () => npmTest('--release', '--progress', RELEASE_PROGRESS, '--only', 'e2e', UPGRADES),

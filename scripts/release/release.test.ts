@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path'
 import { describe, it } from 'node:test'
 import { RELEASE_PROGRESS } from '../checks/inputs.ts'
 import { NOTHING, ONE_FAILED, ONE_PASSED } from '../checks/tally.ts'
-import { prepareRelease, type ReleaseSteps } from './release.ts'
+import { prepareRelease, type ReleaseSteps, refuseTestSettings } from './release.ts'
 
 const CHANGES = '# Changes\n\n## Unreleased\n\n- New.\n\n## 0.9.0\n\n- Old.\n'
 
@@ -92,6 +92,11 @@ describe('preparing a release', () => {
       return ONE_PASSED
     }
     await assert.rejects(project.release('1.0.0', { testEverything }), /package\.json was edited/)
+  })
+
+  it('refuses variables that can shorten tests', () => {
+    const environment = { BOREALIS_SUITES: '/srv', BOREALIS_CHAOS_MS: '1', NODE_OPTIONS: '--test-only', PATH: '/bin' }
+    assert.throws(() => refuseTestSettings(environment), /unset BOREALIS_CHAOS_MS, NODE_OPTIONS$/)
   })
 
   it('refuses uncommitted changes, and keeps them', async () => {

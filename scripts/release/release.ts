@@ -21,6 +21,14 @@ const VERSION = /^(?:0|[1-9]\d{0,5})(?:\.(?:0|[1-9]\d{0,5})){2}$/
 const UNRELEASED = /^## Unreleased\n(.*?)(?=^## |$(?!\n))/ms
 const CHANGED_FILES = ['package.json', 'package-lock.json', 'CHANGELOG.md']
 
+/** These only say where files are. Other variables can shorten tests, or change what they test. */
+const PLACES = /^BOREALIS_(HOME|CACHE|SUITES|PG_REGRESS|PJDFSTEST)$/
+
+export function refuseTestSettings(environment: NodeJS.ProcessEnv): void {
+  const names = Object.keys(environment).filter((name) => /^BOREALIS_|^NODE_OPTIONS$/.test(name) && !PLACES.test(name))
+  if (names.length > 0) throw new UserError(`a release tests the default settings: unset ${names.join(', ')}`)
+}
+
 /** @returns the new content of `CHANGED_FILES` */
 function releasedTexts(root: string, version: string, date: string): string[] {
   const [manifestText = '', lockText = '', changes = ''] = CHANGED_FILES.map((name) =>
