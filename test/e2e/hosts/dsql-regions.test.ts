@@ -2,6 +2,8 @@
 /** A DSQL cluster with one peer in a region of three hosts. The other peer and the witness are on a machine each. */
 import assert from 'node:assert/strict'
 import { before, describe, it } from 'node:test'
+import { ENGINE_MAJOR } from '../../../src/records/clusters/dsql-records.ts'
+import { installed } from '../../support/engines/postgres-instance.ts'
 import { until } from '../../support/harness/waiting.ts'
 import {
   HostsRegion,
@@ -17,6 +19,7 @@ const RELEASE = '747564c3'
 const skip = await hostsProblem()
 
 async function startRegions(machines: HostsRegion): Promise<void> {
+  await installed(ENGINE_MAJOR)
   const regions = [machines.host(1), machines.host(4), machines.host(5)] as const
   for (const [index, { home }] of regions.entries()) home.environment.BOREALIS_REGION = `local-${index + 1}`
   for (const { home } of machines.hosts) home.environment.BOREALIS_DSQL_JOURNAL_MIB = '1'

@@ -3,8 +3,10 @@
 
 import assert from 'node:assert/strict'
 import { before, describe, it } from 'node:test'
+import { ENGINE_MAJOR } from '../../../src/records/clusters/dsql-records.ts'
 import { sessionOf } from '../../robustness/ledger.ts'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
+import { installed } from '../../support/engines/postgres-instance.ts'
 import { announcedMs, commitAcrossSeconds, createLedger, type HostsLedger } from '../../support/hosts/hosts-ledger.ts'
 import type { RegionHost } from '../../support/hosts/hosts-region.ts'
 import { hostsProblem, suiteHosts } from '../../support/hosts/loaded-hosts.ts'
@@ -25,6 +27,7 @@ describe('the last host of three with MySQL and DSQL', {
   const eachLedger = (work: (ledger: HostsLedger) => unknown) => Promise.all([...ledgers.values()].map(work))
 
   before(async () => {
+    await installed(ENGINE_MAJOR)
     // The announced times are compared with the clock of this process.
     for (const { home } of region.hosts) Object.assign(home.environment, { NODE_OPTIONS: '' })
     const first = region.host(1)

@@ -4,7 +4,9 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
+import { ENGINE_MAJOR } from '../../../src/records/clusters/dsql-records.ts'
 import type { RegionStatus } from '../../../src/region/status/region-status.ts'
+import { installed } from '../../support/engines/postgres-instance.ts'
 import { until } from '../../support/harness/waiting.ts'
 import { startLedger } from '../../support/hosts/hosts-ledger.ts'
 import { isComplete, type RegionHost, SETTLE_MS_MAX, THIS_CHECKOUT } from '../../support/hosts/hosts-region.ts'
@@ -49,6 +51,7 @@ async function dsql(host: RegionHost, processor: string, statement: string): Pro
 }
 
 it(`a rolling upgrade from ${RELEASE} loses no row of PostgreSQL or DSQL`, { skip }, async (t) => {
+  await installed(ENGINE_MAJOR)
   using released = checkOut(RELEASE)
   await using region = await createThreeHosts()
   unpack('three-hosts', RELEASE, homesOf(region))
