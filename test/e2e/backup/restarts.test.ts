@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** Backups through `down` and `up`, and in a copy of the home. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'

@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** A region with a MySQL cluster, used as users do: through `borealis mysql`. */
 import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'

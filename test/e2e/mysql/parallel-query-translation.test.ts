@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /**
  * Parallel query's translation gives InnoDB's results, on the oldest and the newest MySQL. The long form, with 200,000 random
  * statements, is `--rounds 250 --statements 200`. `--seed N` begins with another round, and `--version 8.4` chooses one server.

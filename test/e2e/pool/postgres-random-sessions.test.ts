@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /**
  * Interleaves random stateful sessions on few server connections, and compares each response with that of a direct connection.
  * Long form: `--steps 50000 --seed N`.

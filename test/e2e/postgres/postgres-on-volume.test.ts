@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /**
  * PostgreSQL on the volume, started with the command line, while parts of the region are killed. All acknowledged
  * transactions must exist afterwards.

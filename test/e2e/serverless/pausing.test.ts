@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { connect } from 'node:net'

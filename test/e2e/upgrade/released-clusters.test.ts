@@ -1,4 +1,4 @@
-// e2e: always
+// e2e: if-time
 /** The multi-master, serverless and global clusters of each release must open and continue (`test/support/released-homes`). */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'

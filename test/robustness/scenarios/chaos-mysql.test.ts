@@ -1,4 +1,4 @@
-// e2e: if-time
+// e2e: always
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { chaos } from '../faults/chaos.ts'
