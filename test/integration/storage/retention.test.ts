@@ -10,6 +10,12 @@ import type { VolumeWriter } from '../../../src/volume/writing/writer.ts'
 import { fullNodes, hasCode, openNew, put, trim, valueIn, writeDurably } from '../../support/storage/blocks.ts'
 import { isAppend, type LocalClient, LocalFleet } from '../../support/storage/local-fleet.ts'
 
+async function newVolume(fleet: LocalFleet) {
+  const client = fleet.client()
+  const writer = await openNew(fleet, client)
+  return { client, volumes: client.volumes, writer, id: writer.volume.volume }
+}
+
 /** Writes versions 1, 2, 3 ... of a block. @returns their LSNs */
 async function versions(fleet: LocalFleet, writer: VolumeWriter, block: number, count: number): Promise<Lsn[]> {
   const lsns: Lsn[] = []
@@ -52,10 +58,7 @@ function askNode(
 describe('the history of a volume', () => {
   it('is readable down to the cutoff, and below only at pins, before and after compaction', async () => {
     using fleet = await LocalFleet.start()
-    const client = fleet.client()
-    const { volumes } = client
-    const writer = await openNew(fleet, client)
-    const id = writer.volume.volume
+    const { client, volumes, writer, id } = await newVolume(fleet)
     const at = await versions(fleet, writer, 5, 40)
     const lsnOf = (version: number): Lsn => at[version - 1] as Lsn
     assert.equal(await volumes.pin(id, 'night', lsnOf(10)), lsnOf(10))
@@ -115,9 +118,7 @@ describe('the history of a volume', () => {
 
   it('is never collected above the durable LSN, and the cutoff never decreases', async () => {
     using fleet = await LocalFleet.start()
-    const client = fleet.client()
-    const writer = await openNew(fleet, client)
-    const id = writer.volume.volume
+    const { client, writer, id } = await newVolume(fleet)
     const at = await versions(fleet, writer, 5, 5)
     assert.equal(await client.volumes.collect(id, lsn(2 ** 50)), writer.vdl)
     assert.equal(await client.volumes.collect(id, at[1] as Lsn), writer.vdl)
@@ -142,9 +143,7 @@ describe('the history of a volume', () => {
 
   it('is also collected on nodes that were down meanwhile', async () => {
     using fleet = await LocalFleet.start()
-    const client = fleet.client()
-    const writer = await openNew(fleet, client)
-    const id = writer.volume.volume
+    const { client, writer, id } = await newVolume(fleet)
     const at = await versions(fleet, writer, 5, 10)
     const [away = ''] = fullNodes(writer)
     fleet.node(away).kill()
@@ -274,10 +273,7 @@ describe('a lease', () => {
 
   it('of a fixed view keeps only the versions that are visible there', async () => {
     using fleet = await LocalFleet.start()
-    const client = fleet.client()
-    const { volumes } = client
-    const writer = await openNew(fleet, client)
-    const id = writer.volume.volume
+    const { volumes, writer, id } = await newVolume(fleet)
     const at = await versions(fleet, writer, 5, 40)
     const view = await volumes.view(id, at[3], { isFixed: true })
     await assert.rejects(view.follow(), hasCode('BadRequest'))
