@@ -9,7 +9,8 @@ testSuite('sqlalchemy', {
       ? `${user}@/${SUITE_DATABASE}?host=${host}&port=${port}`
       : `${user}:${encodeURIComponent(password)}@${host}:${port}/${SUITE_DATABASE}`
     const options = ['--dburi', `postgresql+psycopg2://${place}`, '--backend-only', '-p', 'no:cacheprovider', '-v']
-    return [PYTHON, '-m', 'pytest', ...options, ...(only?.split(',') ?? ['test'])]
+    // The memory tests fork with an open connection. That breaks TLS with any server, and leaves their tables behind.
+    return [PYTHON, '-m', 'pytest', ...options, '-m', 'not memory_intensive', ...(only?.split(',') ?? ['test'])]
   },
   environment: () => ({ PYTHONPATH: 'lib' }),
   resultLine: /^(?<name>test\/\S+.*?) (?<result>PASSED|FAILED|ERROR|SKIPPED|XFAIL|XPASS)/gm,
