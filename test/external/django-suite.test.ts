@@ -33,7 +33,9 @@ testSuite('django', {
     ...(only?.split(',') ?? []),
   ],
   environment: () => ({ PYTHONPATH: '..' }),
-  resultLine: /^(?<name>test\w* \([\w.]+\))(?:\n.*?)? \.\.\. (?<result>ok|FAIL|ERROR|skipped|expected failure)/gm,
+  // Log lines can come between a test's name and its result.
+  resultLine:
+    /^(?<name>test\w* \([\w.]+\))(?:\n.*?)? \.\.\. (?:[^\n]*\n(?!test\w* \())*?(?<result>ok|FAIL|ERROR|skipped|expected failure)/gm,
   files: { 'tests/borealis_settings.py': SETTINGS },
   // It compares the durations of an XML parser, which depend only on the machine's load.
   ignored: /^test_crafted_xml_performance /,
