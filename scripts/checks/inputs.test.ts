@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { temporaryCheckout } from '../../test/support/harness/temporary-checkout.ts'
 import { Inputs, RELEASE_PROGRESS } from './inputs.ts'
 import { Progress } from './progress.ts'
@@ -55,9 +56,11 @@ describe('a run that continues repeats', () => {
     )
   })
 
-  it('what has passed while one of its files was edited', () => {
+  it('what has passed while one of its files was edited', async () => {
     using checkout = temporaryCheckout(FILES)
     const before = progressOf(checkout.path)
+    // File times advance in ticks of up to 10 ms.
+    await sleep(20)
     checkout.write(B, 'edited')
     for (const name of ALL) before.note(name, ONE_PASSED)
     checkout.write(B, FILES[B])

@@ -4,6 +4,7 @@ import { mkdirSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { describe, it } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { RELEASE_PROGRESS } from '../checks/inputs.ts'
 import { NOTHING, ONE_FAILED, ONE_PASSED } from '../checks/tally.ts'
 import { prepareRelease, type ReleaseSteps, refuseTestSettings } from './release.ts'
@@ -88,6 +89,8 @@ describe('preparing a release', () => {
   it('refuses to build files that were edited during the tests', async () => {
     using project = checkout()
     const testEverything = async () => {
+      // File times advance in ticks of up to 10 ms.
+      await sleep(20)
       project.write('package.json', '{}')
       return ONE_PASSED
     }
