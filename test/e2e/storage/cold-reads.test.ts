@@ -24,9 +24,10 @@ describe('reads of cold layers', () => {
   let writer: VolumeWriter
   const nodes = () => fleet.processes.flatMap(({ names }) => names)
 
+  /** On the slow disk, a merge of layers keeps a node silent for longer than a call's default timeout. */
   async function deferredReads(): Promise<number> {
     const { client } = fleet.client().dependencies
-    const answers = await Promise.all(nodes().map((node) => client.call(fleet.addressOf(node), 'status', {})))
+    const answers = await Promise.all(nodes().map((node) => client.call(fleet.addressOf(node), 'status', {}, 30_000)))
     return answers.reduce((sum, { value }) => sum + (value.counters.deferredReads ?? 0), 0)
   }
 
@@ -62,13 +63,8 @@ describe('reads of cold layers', () => {
   })
 
   it('overlap on a slow disk', async () => {
-    const fault = {
-      kind: 'slow-disk',
-      percent: 100,
-      msMin: DISK_MS,
-      msMax: DISK_MS,
-      untilMs: Date.now() + 60_000,
-    } as const
+    const untilMs = Date.now() + 60_000
+    const fault = { kind: 'slow-disk', percent: 100, msMin: DISK_MS, msMax: DISK_MS, untilMs } as const
     for (const node of nodes()) await askZone(fleet.processOf(node).control, { do: 'fault', node, fault })
     const before = await deferredReads()
     const startMs = performance.now()
