@@ -47,6 +47,7 @@ const DRIVERS: Record<PooledEngine, Driver> = {
       'split: packages/pg/test/integration/client/query-error-handling-prepared-statement-tests.js': ON_READER,
       '/events.js': 'it gives ten logins 100 ms, which direct connections often miss too',
       '/idle-timeout-tests.js': 'it gives the first query 50 ms, in which the pool may have to connect',
+      'forwarded: packages/pg-pool/test/idle-timeout.js': 'it gives 50 ms to a login, and the pool logs in as well',
     },
   },
   mysql: {
