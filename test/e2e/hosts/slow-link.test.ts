@@ -24,7 +24,7 @@ describe('a host behind a slow link', { skip: await hostsProblem() }, async () =
     await sql('CREATE TABLE noise (bytes bytea)')
   })
 
-  /** Writes rows of 1 KB while host 3 is off, and starts its machine behind a slow link. @returns the log that it has missed */
+  /** Writes rows of 1 KB while host 3 is off, and starts its machine behind a slow link. @returns the VDL before */
   async function fallBehind(rows: number, megabits: number): Promise<number> {
     const { machine } = region.host(3)
     const from = await vdl()
@@ -36,11 +36,13 @@ describe('a host behind a slow link', { skip: await hostsProblem() }, async () =
     await first().statusWhen('its nodes are missed', (status) => warns(status) && !hasCaughtUp(status))
     await machine.powerOn()
     await machine.limitLink(megabits)
-    return (await vdl()) - from
+    return from
   }
 
-  async function checkBytes(t: TestContext, logBytes: number, startMs: number): Promise<void> {
+  async function checkBytes(t: TestContext, from: number, startMs: number): Promise<void> {
     const received = await region.host(3).machine.receivedBytes()
+    // The status lags, so right after the checkpoint it can lack half of the log.
+    const logBytes = (await vdl()) - from
     const seconds = Math.round((performance.now() - startMs) / 1000)
     t.diagnostic(
       `${seconds} s: received ${received} bytes in all, and stored ${logBytes} bytes of log on each of 2 nodes`,
@@ -49,17 +51,17 @@ describe('a host behind a slow link', { skip: await hostsProblem() }, async () =
   }
 
   it('catches up at 10 Mbit/s without receiving much more than it stores', async (t) => {
-    const logBytes = await fallBehind(2700, 10)
+    const from = await fallBehind(2700, 10)
     const startMs = performance.now()
     await region.host(3).up()
     await first().statusWhen('it has caught up', hasCaughtUp)
-    await checkBytes(t, logBytes, startMs)
+    await checkBytes(t, from, startMs)
     await first().statusWhen('the region is complete', isComplete)
     assert.match(await metrics(), /^borealis_host_loss_stops_writes 0$/m)
   })
 
   it('is shown as behind at 1 Mbit/s, and lets commits continue after the loss of another host', async (t) => {
-    const logBytes = await fallBehind(2500, 1)
+    const from = await fallBehind(2500, 1)
     const startMs = performance.now()
     const started = region.host(3).up()
     await first().statusWhen('it is behind', (status) => /copies on .* are behind/.test(status.hostLossWarning ?? ''))
@@ -75,7 +77,7 @@ describe('a host behind a slow link', { skip: await hostsProblem() }, async () =
     await started
     await region.host(2).machine.powerOff()
     await sql("INSERT INTO noise VALUES ('')")
-    await checkBytes(t, logBytes, startMs)
+    await checkBytes(t, from, startMs)
     assert.equal(await sql('SELECT count(*) FROM noise'), '5201')
   })
 })
