@@ -87,7 +87,7 @@ it('`up` reports a missing engine and exits', { skip }, async () => {
 it('all processes end if the home was deleted', { skip }, async () => {
   await using home = await RegionHome.make(['--memory-mib', '128'])
   await home.up()
-  rmSync(join(home.root, 'region'), { recursive: true })
+  rmSync(join(home.root, 'region'), { recursive: true, maxRetries: 10 })
   await until('no process is left', () => home.processes().length === 0, 60_000)
   assert.equal(home.mounts, 0)
 })

@@ -201,7 +201,7 @@ describe('the agent of a host', { skip: whyNoMount() ?? false }, () => {
 
   it('stops everything when neither its region nor its home is left', async () => {
     await kill((await home.status()).pid)
-    rmSync(homeAt(home.root).region, { recursive: true })
+    rmSync(homeAt(home.root).region, { recursive: true, maxRetries: 10 })
     await waitFor('no process is left', () => home.processes().length === 0)
     assert.equal(home.mounts, 0)
   })
