@@ -124,6 +124,8 @@ describe('a message', () => {
     assert.equal((await region.attributesOf(failing)).PendingMessages, '12')
     await until('the request hangs', () => web.at('/hanging').length === 1)
     await region.stop()
+    // The endpoint first has to refuse a retry that the stop has interrupted. Otherwise it accepts that message twice.
+    await fetch(web.url)
     web.statusFor = () => 200
     await region.restart()
     assert.deepEqual([await region.texts('/failing', 12), await region.texts('/hanging', 12)], [texts, texts])
