@@ -7,6 +7,7 @@ import type { EventKind } from '../../records/events/event-catalog.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
 import { clockDistanceMs } from '../../system/time/wall-clock.ts'
 import type { Volumes } from '../../volume/volumes.ts'
+import type { Job } from '../job-lane.ts'
 import {
   type ArchiveRecord,
   type ArchiveSummary,
@@ -16,7 +17,6 @@ import {
 } from '../snapshots/archive-records.ts'
 import type { FailureKind } from '../snapshots/backup-failures.ts'
 import type { BackupStores } from '../snapshots/backup-stores.ts'
-import type { Job } from '../snapshots/job-lane.ts'
 import { deleteUnusedData } from '../snapshots/unused-data.ts'
 import { expireArchives } from './archive-expiry.ts'
 import { isCheckDue, markDamaged, verifyArchive } from './archive-verification.ts'

@@ -4,7 +4,7 @@
  */
 import type { VolumeId } from '../../protocol/lsn.ts'
 import { messageOf } from '../../system/user-error.ts'
-import { retryPauseMs } from '../snapshots/job-lane.ts'
+import { retryPauseMs } from '../job-lane.ts'
 import type { UnsentObject, UnsentObjects } from './unsent-objects.ts'
 
 export const UPLOAD_LIMITS = {

@@ -18,6 +18,7 @@ import type { ArnScope } from '../../records/names/arn.ts'
 import { forEachInSlices, nextSlice } from '../../system/time/time-slices.ts'
 import { within } from '../../system/time/within.ts'
 import type { Volumes } from '../../volume/volumes.ts'
+import { type Job, JobLane } from '../job-lane.ts'
 import {
   type ArchiveRecord,
   type ArchiveSummary,
@@ -29,7 +30,6 @@ import {
 } from '../snapshots/archive-records.ts'
 import { recordBackupEvent } from '../snapshots/backup-events.ts'
 import { type BackupStores, FREE_BYTES_MIN } from '../snapshots/backup-stores.ts'
-import { type Job, JobLane } from '../snapshots/job-lane.ts'
 import { describeSource, sourceOf } from '../snapshots/snapshot-source.ts'
 import { ArchiveJobs, type ArchiveKey } from './archive-jobs.ts'
 import { LogDestination } from './log-destination.ts'

@@ -2,9 +2,10 @@
 import type { PoolHold } from '../../cluster/pools/pool-holds.ts'
 import { backoffMs } from '../../ipc/backoff.ts'
 import { messageOf } from '../../system/user-error.ts'
+import { type Job, JobLane } from '../job-lane.ts'
 import { storeChange } from './deployment-changes.ts'
 import type { DeploymentDependencies } from './deployment-dependencies.ts'
-import { afterOutcome, type Facts, planDeployment } from './deployment-plan.ts'
+import { afterOutcome, planDeployment } from './deployment-plan.ts'
 import { type Deployment, deploymentRecord } from './deployment-records.ts'
 import { findSide, sideState } from './deployment-sides.ts'
 import { isSwitching, STAGES, type Stage } from './deployment-stages.ts'
@@ -24,9 +25,7 @@ const RETRY_MS_MAX = 5000
 interface Attempts {
   readonly key: string
   readonly abort: AbortController
-  /** Monotonic; infinite while one runs. */
-  nextMs: number
-  errors?: Facts['errors']
+  readonly lane: JobLane
 }
 
 export class DeploymentLoop {
@@ -36,7 +35,8 @@ export class DeploymentLoop {
   readonly #dependencies: DeploymentDependencies
   readonly #onIdle: () => void
   readonly #timer = setInterval(() => this.wake(), PLAN_EVERY_MS)
-  readonly #running = new Set<Promise<void>>()
+  /** The lanes of aborted steps that have not returned yet. */
+  readonly #stopping = new Set<Promise<unknown>>()
   #attempts: Attempts | undefined
   #hold: PoolHold | undefined
   #isStopped = false
@@ -64,22 +64,35 @@ export class DeploymentLoop {
     clearInterval(this.#timer)
     this.#abort()
     this.#pools.end()
-    await Promise.all(this.#running)
+    await Promise.all(this.#stopping)
   }
 
   wake(): void {
+    if (this.#advance() !== undefined) this.#attempts?.lane.wake()
+  }
+
+  /** Stores all decisions of the plan. @returns the record, if its stage's step may run */
+  #advance(): Deployment | undefined {
     try {
-      while (!this.#isStopped && this.#plan() === 'changed');
+      while (!this.#isStopped) {
+        const result = this.#plan()
+        if (result !== 'changed') return result
+      }
     } catch (error) {
       if (this.detail !== messageOf(error)) this.#dependencies.logError(`blue/green deployment ${this.#id}`, error)
       this.detail = messageOf(error)
     }
+    return undefined
   }
 
   #abort(): void {
-    this.#attempts?.abort.abort()
-    this.#attempts = undefined
     this.detail = undefined
+    if (this.#attempts === undefined) return
+    const { abort, lane } = this.#attempts
+    this.#attempts = undefined
+    const stopping: Promise<unknown> = lane.stop().then(() => this.#stopping.delete(stopping))
+    this.#stopping.add(stopping)
+    abort.abort()
   }
 
   #keyOf(deployment: Deployment): string {
@@ -98,7 +111,7 @@ export class DeploymentLoop {
     return deployment
   }
 
-  #plan(): 'changed' | undefined {
+  #plan(): Deployment | 'changed' | undefined {
     const { store, observer } = this.#dependencies
     const deployment = this.#read()
     if (deployment === undefined) return void this.#onIdle()
@@ -108,9 +121,12 @@ export class DeploymentLoop {
       nowMs: Date.now(),
       primary: sideState(store, seen, deployment, 'primary'),
       standby: sideState(store, seen, deployment, 'standby'),
-      errors: this.#attempts?.errors,
+      errors: this.#attempts?.lane.failuresOf(this.#attempts.key),
     })
-    if (plan.do === 'step') return void this.#start(deployment)
+    if (plan.do === 'step') {
+      this.#attempts ??= this.#start(this.#keyOf(deployment))
+      return deployment
+    }
     if (plan.do === 'decide') {
       this.#store(deployment, plan.outcome)
       return 'changed'
@@ -121,37 +137,34 @@ export class DeploymentLoop {
     return undefined
   }
 
-  #start(deployment: Deployment): void {
-    if (this.#attempts === undefined) {
-      this.#attempts = { key: this.#keyOf(deployment), abort: new AbortController(), nextMs: 0 }
-      this.detail = undefined
-    }
-    if (performance.now() < this.#attempts.nextMs) return
-    const running = this.#attempt(deployment, this.#attempts).then(() => {
-      this.#running.delete(running)
-      this.wake()
-    })
-    this.#running.add(running)
+  #start(key: string): Attempts {
+    const abort = new AbortController()
+    const lane = new JobLane(
+      (isDue): Job | undefined => {
+        const mayRun = isDue(key)
+        // The last attempt may have ended the stage, or failed in one that is not retried.
+        const deployment = this.#advance()
+        if (!mayRun || deployment === undefined || abort.signal.aborted) return undefined
+        const intervalMs = deployment.stage === 'following' ? OBSERVE_EVERY_MS : PLAN_EVERY_MS
+        return { key, intervalMs, run: () => this.#attempt(deployment, abort.signal) }
+      },
+      (_, error) => {
+        this.detail = `retrying after an error: ${messageOf(error)}`
+      },
+      (failures) => backoffMs(failures, PLAN_EVERY_MS, RETRY_MS_MAX),
+    )
+    this.detail = undefined
+    lane.start()
+    return { key, abort, lane }
   }
 
-  async #attempt(deployment: Deployment, attempts: Attempts): Promise<void> {
-    const { signal } = attempts.abort
-    attempts.nextMs = Number.POSITIVE_INFINITY
-    try {
-      const report = await STEPS[deployment.stage](new StepScope(this.#dependencies, deployment, signal, this.#pools))
-      // A command may have changed the record since the last plan.
-      this.#read()
-      signal.throwIfAborted()
-      this.#store(deployment, report)
-      this.detail = report.is === 'pending' ? report.detail : undefined
-      attempts.errors = undefined
-      attempts.nextMs = performance.now() + (deployment.stage === 'following' ? OBSERVE_EVERY_MS : PLAN_EVERY_MS)
-    } catch (error) {
-      if (signal.aborted) return
-      attempts.errors = { count: (attempts.errors?.count ?? 0) + 1, last: messageOf(error) }
-      attempts.nextMs = performance.now() + backoffMs(attempts.errors.count, PLAN_EVERY_MS, RETRY_MS_MAX)
-      this.detail = `retrying after an error: ${attempts.errors.last}`
-    }
+  async #attempt(deployment: Deployment, signal: AbortSignal): Promise<void> {
+    const report = await STEPS[deployment.stage](new StepScope(this.#dependencies, deployment, signal, this.#pools))
+    // A command may have changed the record since the last plan.
+    this.#read()
+    signal.throwIfAborted()
+    this.#store(deployment, report)
+    this.detail = report.is === 'pending' ? report.detail : undefined
   }
 
   #store(before: Deployment, report: StepReport): void {

@@ -1,11 +1,11 @@
-/** One import: the loop that carries out its plan, and the commands that change its stage. */
+/** One import: the actions of its plan, and the commands that change its stage. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { engineNamed } from '../../engine/engines.ts'
 import type { Comparison, StepContext } from '../../engine/interface/migration.ts'
-import { pauseUnlessAborted } from '../../engine/supervision/repeat.ts'
 import { backoffMs } from '../../ipc/backoff.ts'
 import { loggable } from '../../system/log-line.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
+import { type Job, JobLane } from '../job-lane.ts'
 import { announceStage } from '../migration/failpoints.ts'
 import { checkCutover } from './cutover-check.ts'
 import { copyOnce } from './first-copy.ts'
@@ -24,6 +24,7 @@ import {
 } from './import-records.ts'
 import { cleanFindings, type ImportStatus, originText, ProgressMeter, stateOf } from './import-status.ts'
 
+const JOB_KEY = 'import'
 const WAIT_MS = 100
 const OBSERVE_MS = 3000
 const RETRY_MS_MIN = 1000
@@ -39,8 +40,15 @@ type Effect = (() => void) | (() => Partial<ImportRecord>)
 export class ImportJob {
   readonly #context: ImportContext
   readonly #meter = new ProgressMeter()
+  readonly #lane = new JobLane(
+    (isDue) => (isDue(JOB_KEY) ? this.#nextJob() : undefined),
+    (_, error) => {
+      this.#report(messageOf(error))
+      this.#context.logError(`import of ${this.name}`, this.#problem)
+    },
+    (failures) => backoffMs(failures, RETRY_MS_MIN, RETRY_MS_MAX),
+  )
   #record: ImportRecord
-  #loop: Promise<void> | undefined
   #isStopped = false
   /** Aborts the current action, when a command has changed the stage. */
   #action = new AbortController()
@@ -143,15 +151,17 @@ export class ImportJob {
 
   /** Aborts the current action, and plans again. */
   wake(): void {
+    if (this.#isStopped) return
     this.#action.abort()
-    this.#loop ??= this.#run()
+    this.#lane.start()
+    this.#lane.retryNow()
   }
 
   async stop(): Promise<void> {
     this.#isStopped = true
     this.#action.abort()
     this.#cutover?.abort(new UserError('the region is stopping'))
-    await this.#loop
+    await this.#lane.stop()
   }
 
   // -------------------------------------------------------------- the record
@@ -188,27 +198,21 @@ export class ImportJob {
     this.#lag = lag && loggable(lag)
   }
 
-  // -------------------------------------------------------------- the loop
+  // -------------------------------------------------------------- the actions
 
-  async #run(): Promise<void> {
-    // The caller stores the promise first.
-    await pause(0)
-    for (let failures = 0; !this.#isStopped; ) {
-      this.#action = new AbortController()
-      const { signal } = this.#action
-      try {
-        const action = planImport(this.#record, this.#context.clusters.stateOf(this.#record), Date.now())
-        if (action.do === 'nothing') break
-        await this.#perform(action, signal)
-        failures = 0
-      } catch (error) {
-        if (signal.aborted) continue
+  #nextJob(): Job | undefined {
+    const action = planImport(this.#record, this.#context.clusters.stateOf(this.#record), Date.now())
+    if (action.do === 'nothing') return undefined
+    this.#action = new AbortController()
+    const { signal } = this.#action
+    const run = (): Promise<void> =>
+      this.#perform(action, signal).catch((error: unknown) => {
+        if (signal.aborted) return
+        // The action may have cleared the problem, and the lane reports only a new message.
         this.#report(messageOf(error))
-        if (++failures === 1) this.#context.logError(`import of ${this.name}`, this.#problem)
-        await pauseUnlessAborted(backoffMs(failures, RETRY_MS_MIN, RETRY_MS_MAX), signal)
-      }
-    }
-    this.#loop = undefined
+        throw error
+      })
+    return { key: JOB_KEY, run }
   }
 
   /** An action checks its signal between each `await` and a change of the record. */

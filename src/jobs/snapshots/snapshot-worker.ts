@@ -15,9 +15,9 @@ import { VolumeError } from '../../protocol/errors.ts'
 import { lsn, type VolumeId } from '../../protocol/lsn.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
 import type { Volumes } from '../../volume/volumes.ts'
+import { type Job, JobLane } from '../job-lane.ts'
 import { recordBackupEvent } from './backup-events.ts'
 import type { BackupStores, OwnRepository } from './backup-stores.ts'
-import { type Job, JobLane } from './job-lane.ts'
 import { formatManifest, parseManifest } from './snapshot-manifest.ts'
 import {
   deleteSnapshotRecord,

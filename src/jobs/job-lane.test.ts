@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { until } from '../../../test/support/harness/waiting.ts'
+import { until } from '../../test/support/harness/waiting.ts'
 import { JobLane } from './job-lane.ts'
 
 describe('jobs', () => {
@@ -43,6 +43,29 @@ describe('jobs', () => {
     await until('the failure is reported', () => errors.length > 0)
     assert.deepEqual([looks, lane.problems], [1, ['looking for jobs: damaged']])
     await until('it is over', () => lane.problems.length === 0)
+    await lane.stop()
+  })
+
+  it('wait for their backoff or interval when the lane is woken, but not after retryNow', async () => {
+    const HOUR_MS = 3_600_000
+    let [looks, runs] = [0, 0]
+    const run = async () => assert.ok(++runs > 2, `run ${runs}`)
+    const lane = new JobLane(
+      (isDue) => (isDue('a') ? { key: 'a', intervalMs: HOUR_MS, run } : void looks++),
+      () => {},
+      () => HOUR_MS,
+    )
+    const after = async (command: 'start' | 'wake' | 'retryNow') => {
+      const before = looks
+      lane[command]()
+      await until('the lane is idle', () => looks > before)
+      return [runs, lane.failuresOf('a')?.count, lane.problems]
+    }
+    assert.deepEqual(await after('start'), [1, 1, ['a: run 1']])
+    assert.deepEqual(await after('wake'), [1, 1, ['a: run 1']])
+    assert.deepEqual(await after('retryNow'), [2, 2, ['a: run 2']])
+    assert.deepEqual(await after('retryNow'), [3, undefined, []])
+    assert.deepEqual(await after('wake'), [3, undefined, []])
     await lane.stop()
   })
 

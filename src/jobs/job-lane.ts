@@ -1,11 +1,19 @@
 /** Runs jobs one after the other, and repeats those that fail with growing pauses. */
-import { backoffMs } from '../../ipc/backoff.ts'
-import { messageOf } from '../../system/user-error.ts'
+import { backoffMs } from '../ipc/backoff.ts'
+import { messageOf } from '../system/user-error.ts'
 
 export interface Job {
   /** Identifies the job after a failure. */
   readonly key: string
   readonly run: () => Promise<void>
+  /** The time after a success until a job with this key is due again. */
+  readonly intervalMs?: number
+}
+
+/** The failures of a job since its last success. */
+export interface Failures {
+  readonly count: number
+  readonly last: string
 }
 
 /** The key for failures of `next`, such as a record that cannot be read. */
@@ -18,10 +26,9 @@ export const retryPauseMs = (failures: number): number => backoffMs(failures, RE
 export class JobLane {
   readonly #next: (isDue: (key: string) => boolean) => Job | undefined
   readonly #onFailure: (key: string, error: unknown) => void
-  readonly #failures = new Map<
-    string,
-    { readonly count: number; readonly retryAtMs: number; readonly message: string }
-  >()
+  readonly #pauseMs: (failures: number) => number
+  /** The jobs that have failed or have an interval, by key. */
+  readonly #delayed = new Map<string, { dueAtMs: number; readonly failures?: Failures }>()
   #running: Promise<void> | undefined
   #isWoken = false
   #isStopped = true
@@ -34,14 +41,20 @@ export class JobLane {
   constructor(
     next: (isDue: (key: string) => boolean) => Job | undefined,
     onFailure: (key: string, error: unknown) => void,
+    pauseMs = retryPauseMs,
   ) {
     this.#next = next
     this.#onFailure = onFailure
+    this.#pauseMs = pauseMs
   }
 
   /** The jobs that fail at present, with the reasons. */
   get problems(): string[] {
-    return [...this.#failures].map(([key, { message }]) => `${key}: ${message}`)
+    return [...this.#delayed].flatMap(([key, { failures }]) => (failures ? [`${key}: ${failures.last}`] : []))
+  }
+
+  failuresOf(key: string): Failures | undefined {
+    return this.#delayed.get(key)?.failures
   }
 
   get isStopped(): boolean {
@@ -61,13 +74,19 @@ export class JobLane {
     this.#running = this.#runAll()
       .catch((error: unknown) => {
         this.#recordFailure(LOOKING, error)
-        this.#wakeForRetry([LOOKING])
+        this.#wakeWhenDue([LOOKING])
       })
       .finally(() => {
         this.#running = undefined
         // Woken after the last look.
         if (this.#isWoken) this.wake()
       })
+  }
+
+  /** Ends all pauses. */
+  retryNow(): void {
+    for (const job of this.#delayed.values()) job.dueAtMs = 0
+    this.wake()
   }
 
   /** Starts no more jobs, and resolves when the running one has ended. */
@@ -86,16 +105,17 @@ export class JobLane {
       const existing = new Set<string>()
       const job = this.#next((key) => {
         existing.add(key)
-        return (this.#failures.get(key)?.retryAtMs ?? 0) <= nowMs
+        return (this.#delayed.get(key)?.dueAtMs ?? 0) <= nowMs
       })
-      this.#failures.delete(LOOKING)
+      this.#delayed.delete(LOOKING)
       if (job === undefined) {
-        for (const key of this.#failures.keys()) if (!existing.has(key)) this.#failures.delete(key)
-        return this.#wakeForRetry([...this.#failures.keys()])
+        for (const key of this.#delayed.keys()) if (!existing.has(key)) this.#delayed.delete(key)
+        return this.#wakeWhenDue([...this.#delayed.keys()])
       }
       try {
         await job.run()
-        this.#failures.delete(job.key)
+        if (job.intervalMs === undefined) this.#delayed.delete(job.key)
+        else this.#delayed.set(job.key, { dueAtMs: performance.now() + job.intervalMs })
       } catch (error) {
         if (!this.#isStopped) this.#recordFailure(job.key, error)
       }
@@ -103,18 +123,17 @@ export class JobLane {
   }
 
   #recordFailure(key: string, error: unknown): void {
-    const message = messageOf(error)
-    const before = this.#failures.get(key)
-    const count = (before?.count ?? 0) + 1
-    this.#failures.set(key, { count, retryAtMs: performance.now() + retryPauseMs(count), message })
-    if (before?.message !== message) this.#onFailure(key, error)
+    const before = this.failuresOf(key)
+    const failures = { count: (before?.count ?? 0) + 1, last: messageOf(error) }
+    this.#delayed.set(key, { dueAtMs: performance.now() + this.#pauseMs(failures.count), failures })
+    if (before?.last !== failures.last) this.#onFailure(key, error)
   }
 
-  #wakeForRetry(keys: readonly string[]): void {
+  #wakeWhenDue(keys: readonly string[]): void {
     if (keys.length === 0) return
-    const retryAtMs = Math.min(...keys.map((key) => this.#failures.get(key)?.retryAtMs ?? 0))
+    const dueAtMs = Math.min(...keys.map((key) => this.#delayed.get(key)?.dueAtMs ?? 0))
     // Timers can fire slightly early, and a job may have become due since it was looked for.
-    const pauseMs = Math.max(0, retryAtMs - performance.now()) + 1
+    const pauseMs = Math.max(0, dueAtMs - performance.now()) + 1
     this.#timer = setTimeout(() => this.wake(), pauseMs).unref()
   }
 }
