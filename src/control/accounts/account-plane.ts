@@ -11,7 +11,14 @@ import { accountDatabase } from '../../records/accounts/account.ts'
 import { type Owned, ownedBy } from '../../records/accounts/owner.ts'
 import type { Backtrack, BranchPoint, RestoredData } from '../../records/clusters/cluster-records.ts'
 import type { Cluster, ClusterSpec, Instance, InstanceSpec, RestoreSpec } from '../../records/clusters/descriptions.ts'
-import { type Feature, type KindFields, kindOf, supports } from '../../records/clusters/kind-features.ts'
+import {
+  checkNoDeployment,
+  deploymentRefusal,
+  type Feature,
+  type KindFields,
+  kindOf,
+  supports,
+} from '../../records/clusters/kind-features.ts'
 import { refuse } from '../../records/control-plane-error.ts'
 import type { AccountDatabase } from '../../records/database/account-database.ts'
 import type { GroupKind } from '../../records/resources/parameter-groups.ts'
@@ -20,7 +27,6 @@ import type { InstanceChange } from '../../records/settings/instance-settings.ts
 import type { LogStore } from '../../services/logs/log-store.ts'
 import type { SecurityServices } from '../../services/security-services.ts'
 import { DeploymentCommands } from '../blue-green/deployment-commands.ts'
-import { checkNoDeployment, checkNotSwitching, deploymentRefusal } from '../blue-green/deployment-refusals.ts'
 import type { DsqlCommands } from '../dsql/dsql-commands.ts'
 import type { PeeringService } from '../dsql/peering-service.ts'
 import { GlobalCommands } from '../global/global-commands.ts'
@@ -153,25 +159,24 @@ export class AccountPlane extends ResourceCommands implements ControlPlane {
   }
 
   override refusalOf(cluster: string, feature: Feature): string | undefined {
-    return (
-      super.refusalOf(cluster, feature) ?? deploymentRefusal(this.store.database, this.findCluster(cluster), feature)
-    )
+    const record = this.findCluster(cluster)
+    return super.refusalOf(cluster, feature) ?? deploymentRefusal(record, feature, this.blueGreen.isPrimary(record))
   }
 
   override createInstance(spec: InstanceSpec): Instance {
-    checkNotSwitching(this.store.database, this.findCluster(spec.cluster))
+    this.blueGreen.checkNotSwitching(this.findCluster(spec.cluster))
     return super.createInstance(spec)
   }
 
   override modifyInstance(name: string, change: InstanceChange, applyImmediately: boolean): Instance {
     const cluster = this.findCluster(this.findInstance(name).cluster)
-    checkNotSwitching(this.store.database, cluster)
+    this.blueGreen.checkNotSwitching(cluster)
     if ((change.newName ?? name) !== name) checkNoDeployment(cluster, 'rename its instances')
     return super.modifyInstance(name, change, applyImmediately)
   }
 
   override deleteInstance(name: string): Instance {
-    checkNotSwitching(this.store.database, this.findCluster(this.findInstance(name).cluster))
+    this.blueGreen.checkNotSwitching(this.findCluster(this.findInstance(name).cluster))
     return super.deleteInstance(name)
   }
 
@@ -188,7 +193,7 @@ export class AccountPlane extends ResourceCommands implements ControlPlane {
   override modifyCluster(name: string, change: ClusterChange, applyImmediately: boolean): Cluster {
     const cluster = this.findCluster(name)
     const { port } = cluster.settings
-    checkNotSwitching(this.store.database, cluster)
+    this.blueGreen.checkNotSwitching(cluster)
     if ((change.newName ?? name) !== name) checkNoDeployment(cluster, 'be renamed')
     if ((change.port ?? port) !== port) checkNoDeployment(cluster, 'change its port')
     checkMemberUpgrade(this.#globalOf(name), cluster, change)

@@ -4,9 +4,14 @@ import type { AccessChanges } from '../../cluster/access/access-changes.ts'
 import { engineNamed } from '../../engine/engines.ts'
 import { type DeploymentDescription, statusOf } from '../../jobs/blue-green/deployment-description.ts'
 import { withDeletion, withSwitchover } from '../../jobs/blue-green/deployment-plan.ts'
-import { type Deployment, type GreenSpec, isSwitched } from '../../jobs/blue-green/deployment-records.ts'
+import {
+  type Deployment,
+  deploymentRecord,
+  type GreenSpec,
+  isSwitched,
+} from '../../jobs/blue-green/deployment-records.ts'
 import { findSide, greenSuffix } from '../../jobs/blue-green/deployment-sides.ts'
-import { isSwitching } from '../../jobs/blue-green/deployment-stages.ts'
+import { isCancelable, isSwitching } from '../../jobs/blue-green/deployment-stages.ts'
 import type { RegionDeployments } from '../../jobs/blue-green/region-deployments.ts'
 import { ownedBy } from '../../records/accounts/owner.ts'
 import { accessOf } from '../../records/clusters/cluster-access.ts'
@@ -49,6 +54,20 @@ export class DeploymentCommands {
   #record(id: string): Deployment {
     const found = this.#records().find((each) => each.id === id)
     return found ?? refuse('DeploymentNotFound', `BlueGreenDeployment ${id} not found.`)
+  }
+
+  #recordOf({ deployment }: ClusterRecord): Deployment | undefined {
+    return deployment === undefined ? undefined : deploymentRecord(this.#options.store.database, deployment)
+  }
+
+  isPrimary(cluster: ClusterRecord): boolean {
+    return this.#recordOf(cluster)?.cluster === cluster.name
+  }
+
+  checkNotSwitching(cluster: ClusterRecord): void {
+    const deployment = this.#recordOf(cluster)
+    if (deployment !== undefined && isCancelable(deployment.stage))
+      refuse('ClusterState', `DB cluster ${cluster.name} cannot be changed during the switchover of ${deployment.id}.`)
   }
 
   /** Sorted by id. */

@@ -239,6 +239,36 @@ function importRefusal(cluster: Named, feature: Feature): string | undefined {
   return reason && `DB cluster ${cluster.name} is being imported, so ${reason}: finish or cancel the import first.`
 }
 
+/** The features that would break a deployment (docs/use/blue-green.md#other-operations). The texts complete "DB cluster NAME cannot". */
+const IN_DEPLOYMENT: Partial<Record<Feature, string>> = {
+  stop: 'be stopped',
+  backtrack: 'be backtracked',
+  minorUpgrade: 'be upgraded',
+  majorUpgrade: 'be upgraded',
+  globalPrimary: 'be replicated to another region',
+}
+
+/** The standby gets these from the primary. */
+const ON_STANDBY: Partial<Record<Feature, string>> = {
+  masterPassword: 'have its own master password',
+  autoScaling: 'have its own auto scaling',
+}
+
+const whileDeployed = ({ name, deployment }: ClusterRecord, action: string): string =>
+  `DB cluster ${name} cannot ${action} while it is part of the blue/green deployment ${deployment}.`
+
+/** Applies only to users' commands: the deployment itself upgrades green. */
+export function deploymentRefusal(cluster: ClusterRecord, feature: Feature, isPrimary: boolean): string | undefined {
+  if (cluster.deployment === undefined) return undefined
+  const action = IN_DEPLOYMENT[feature] ?? (isPrimary ? undefined : ON_STANDBY[feature])
+  return action && whileDeployed(cluster, action)
+}
+
+/** @param action completes "DB cluster NAME cannot" */
+export function checkNoDeployment(cluster: ClusterRecord, action: string): void {
+  if (cluster.deployment !== undefined) refuse('ClusterState', whileDeployed(cluster, action))
+}
+
 /** @param databases see `kindOf` @returns undefined if the cluster has the feature */
 export function refusalOf(cluster: Named, feature: Feature, databases?: string): string | undefined {
   const { is, features } = KINDS[kindOf(cluster, databases)]
