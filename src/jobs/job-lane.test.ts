@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
-import { until } from '../../test/support/harness/waiting.ts'
+import { pause, until } from '../../test/support/harness/waiting.ts'
 import { JobLane } from './job-lane.ts'
 
 describe('jobs', () => {
@@ -66,6 +66,21 @@ describe('jobs', () => {
     assert.deepEqual(await after('retryNow'), [2, 2, ['a: run 2']])
     assert.deepEqual(await after('retryNow'), [3, undefined, []])
     assert.deepEqual(await after('wake'), [3, undefined, []])
+    await lane.stop()
+  })
+
+  it('that are due but held back keep their failures, and are not polled', async () => {
+    let looks = 0
+    const run = () => Promise.reject(new Error('no'))
+    const lane = new JobLane(
+      (isDue) => (isDue('a') && ++looks === 1 ? { key: 'a', run } : undefined),
+      () => {},
+      () => 1,
+    )
+    lane.start()
+    await until('the job is due again', () => looks > 1)
+    await pause(50)
+    assert.deepEqual([looks, lane.problems], [2, ['a: no']])
     await lane.stop()
   })
 

@@ -110,7 +110,8 @@ export class JobLane {
       this.#delayed.delete(LOOKING)
       if (job === undefined) {
         for (const key of this.#delayed.keys()) if (!existing.has(key)) this.#delayed.delete(key)
-        return this.#wakeWhenDue([...this.#delayed.keys()])
+        // A job that was due and has not been returned waits for `wake`.
+        return this.#wakeWhenDue([...this.#delayed].flatMap(([key, { dueAtMs }]) => (dueAtMs > nowMs ? [key] : [])))
       }
       try {
         await job.run()

@@ -117,14 +117,16 @@ export class DeploymentLoop {
     if (deployment === undefined) return void this.#onIdle()
     if (!isSwitching(deployment.stage)) this.#pools.end()
     const seen = observer.observe()
+    const errors = this.#attempts?.lane.failuresOf(this.#attempts.key)
     const plan = planDeployment(deployment, {
       nowMs: Date.now(),
       primary: sideState(store, seen, deployment, 'primary'),
       standby: sideState(store, seen, deployment, 'standby'),
-      errors: this.#attempts?.lane.failuresOf(this.#attempts.key),
+      errors,
     })
     if (plan.do === 'step') {
       this.#attempts ??= this.#start(this.#keyOf(deployment))
+      if (errors !== undefined) this.detail = `retrying after an error: ${errors.last}`
       return deployment
     }
     if (plan.do === 'decide') {
@@ -148,9 +150,7 @@ export class DeploymentLoop {
         const intervalMs = deployment.stage === 'following' ? OBSERVE_EVERY_MS : PLAN_EVERY_MS
         return { key, intervalMs, run: () => this.#attempt(deployment, abort.signal) }
       },
-      (_, error) => {
-        this.detail = `retrying after an error: ${messageOf(error)}`
-      },
+      () => {},
       (failures) => backoffMs(failures, PLAN_EVERY_MS, RETRY_MS_MAX),
     )
     this.detail = undefined
