@@ -110,6 +110,14 @@ describe('a message', () => {
     front.close()
   })
 
+  async function restartWithHealthyEndpoints(): Promise<void> {
+    await region.stop()
+    // An endpoint first has to refuse a retry that the stop has interrupted. Otherwise it accepts that message twice.
+    await fetch(region.web.url)
+    region.web.statusFor = () => 200
+    await region.restart()
+  }
+
   it('keeps its place in the order while its endpoint fails, and delays no other endpoint', async () => {
     const { web } = region
     const topic = await region.createTopic('order')
@@ -123,11 +131,7 @@ describe('a message', () => {
     await lastError(failing, /status 503/)
     assert.equal((await region.attributesOf(failing)).PendingMessages, '12')
     await until('the request hangs', () => web.at('/hanging').length === 1)
-    await region.stop()
-    // The endpoint first has to refuse a retry that the stop has interrupted. Otherwise it accepts that message twice.
-    await fetch(web.url)
-    web.statusFor = () => 200
-    await region.restart()
+    await restartWithHealthyEndpoints()
     assert.deepEqual([await region.texts('/failing', 12), await region.texts('/hanging', 12)], [texts, texts])
     const [interrupted, repeated] = web.at('/hanging')
     assert.equal(repeated?.body, interrupted?.body)
@@ -189,9 +193,7 @@ describe('a message', () => {
         'only the failing messages wait',
         async () => (await region.attributesOf(arn)).PendingMessages === '7',
       )
-    await region.stop()
-    web.statusFor = () => 200
-    await region.restart()
+    await restartWithHealthyEndpoints()
     for (const path of paths) assert.deepEqual(await region.texts(path, 9), ['alarm', 'ok', ...bad])
   })
 
