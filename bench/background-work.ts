@@ -5,16 +5,15 @@ import { setTimeout as pause } from 'node:timers/promises'
 /** Storage nodes begin to merge within this time after a bulk load. */
 const DELAY_MS = 6000
 const STEP_MS = 500
-/** The machine may have other work. */
-const STEPS_MAX = 40
 /** The machine counts as idle below this share of one processor. */
 const IDLE_SHARE_MAX = 0.2
 
 const busyMs = (): number => cpus().reduce((sum, { times }) => sum + times.user + times.sys, 0)
 
-export async function waitForBackgroundWork(): Promise<void> {
+/** @param msMax limits the wait, as the machine may have other work */
+export async function waitForBackgroundWork(msMax = 20_000): Promise<void> {
   await pause(DELAY_MS - STEP_MS)
-  for (let step = 0; step < STEPS_MAX; step++) {
+  for (let ms = 0; ms < msMax; ms += STEP_MS) {
     const before = busyMs()
     await pause(STEP_MS)
     if (busyMs() - before < STEP_MS * IDLE_SHARE_MAX) return

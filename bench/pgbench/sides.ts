@@ -63,7 +63,7 @@ async function restartOnDisk(server: DiskServer, whileStopped: () => Promise<voi
   await server.start()
 }
 
-async function alone(name: SideName, folder: string, settings: ServerSettings): Promise<Side> {
+export async function alone(name: SideName, folder: string, settings: ServerSettings): Promise<Side> {
   const server = new DiskServer(await diskPlace(folder, settings))
   await server.create()
   await server.start()
@@ -81,7 +81,7 @@ async function alone(name: SideName, folder: string, settings: ServerSettings): 
 }
 
 /**
- * A commit is acknowledged when the writer and both standbys have its WAL on their disks.
+ * A commit is acknowledged when the writer and `quorum` of its two standbys have its WAL on their disks.
  * @param hosts of the writer and the standbys; without them, all are on loopback
  */
 export async function withStandbys(
@@ -89,6 +89,7 @@ export async function withStandbys(
   settings: ServerSettings,
   delayUs: number,
   hosts: readonly NetworkHost[] = [],
+  quorum: 1 | 2 = 2,
 ): Promise<Side> {
   const serverOn = async (host: NetworkHost | undefined, name: string): Promise<DiskServer> => {
     const place = await diskPlace(join(folder, name), settings)
@@ -112,7 +113,7 @@ export async function withStandbys(
   await writer.start()
   await Promise.all(standbys.map((standby) => standby.start()))
   await ask(writer.reach, 'SELECT 1')
-  writer.set('synchronous_standby_names', 'ANY 2 (b, c)')
+  writer.set('synchronous_standby_names', `ANY ${quorum} (b, c)`)
   await ask(writer.reach, 'SELECT pg_reload_conf()')
   return {
     name: 'standbys',

@@ -10,6 +10,7 @@ import { HOST_REPOSITORIES } from '../../src/engine/packages/package-source.ts'
 import { PrivatePrograms } from '../../src/engine/packages/private-programs.ts'
 import { engineHome } from '../../test/support/engines/postgres-instance.ts'
 import { endWithUs } from '../../test/support/harness/child-processes.ts'
+import type { Reach } from '../pgbench/load.ts'
 
 const PROGRAM = 'usr/bin/sysbench'
 const SCRIPTS = 'usr/share/sysbench'
@@ -82,20 +83,40 @@ export interface Load {
 
 export const DATABASE = 'sbtest'
 
+const driverOptions = (target: Target | Reach): Readonly<Record<string, string | number>> =>
+  'socket' in target
+    ? {
+        'db-driver': 'mysql',
+        'mysql-socket': target.socket,
+        'mysql-user': target.user,
+        'mysql-password': '',
+        'mysql-db': DATABASE,
+      }
+    : {
+        'db-driver': 'pgsql',
+        'pgsql-host': target.socketFolder,
+        'pgsql-port': target.port,
+        'pgsql-user': target.user,
+        'pgsql-db': DATABASE,
+      }
+
+/** Returns the number in the pattern's first group. */
+export function numberIn(output: string, pattern: RegExp): number {
+  const value = Number(pattern.exec(output)?.[1])
+  if (Number.isNaN(value)) throw new Error(`sysbench printed no ${pattern.source}: ${output}`)
+  return value
+}
+
 /** @param action `prepare`, `run` or `cleanup` @returns the output */
 export function runSysbench(
   { command, scripts, environment }: Sysbench,
-  { socket, user }: Target,
+  target: Target | Reach,
   action: string,
   { script, clients, tables, rows, seconds, signal, options: more }: Load,
 ): Promise<string> {
   const [program, ...first] = command
   const options = {
-    'db-driver': 'mysql',
-    'mysql-socket': socket,
-    'mysql-user': user,
-    'mysql-password': '',
-    'mysql-db': DATABASE,
+    ...driverOptions(target),
     threads: clients,
     tables,
     'table-size': rows,

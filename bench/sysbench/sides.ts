@@ -47,7 +47,7 @@ export async function diskServer(
   return await PlainMysql.start({ folder, memoryMib, address, port: PORT, serverId: addresses, settings })
 }
 
-async function onDisk(folder: string, { memoryMib }: ServerSettings): Promise<MysqlSide> {
+export async function onDisk(folder: string, { memoryMib }: ServerSettings): Promise<MysqlSide> {
   const server = await diskServer(folder, memoryMib)
   return {
     name: 'ext4',

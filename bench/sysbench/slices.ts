@@ -2,7 +2,7 @@
 import { waitForBackgroundWork } from '../background-work.ts'
 import { processTimeUs } from '../pgbench/side.ts'
 import { median } from '../volume/samples.ts'
-import { DATABASE, runSysbench, type Sysbench } from './program.ts'
+import { DATABASE, numberIn, runSysbench, type Sysbench } from './program.ts'
 import type { SysbenchSettings } from './settings.ts'
 import type { MeasuredMysql } from './sides.ts'
 
@@ -22,12 +22,6 @@ interface Slice {
 }
 
 const SCRIPT_OF_TABLES = 'oltp_write_only'
-
-function numberIn(output: string, pattern: RegExp): number {
-  const value = Number(pattern.exec(output)?.[1])
-  if (Number.isNaN(value)) throw new Error(`sysbench printed no ${pattern.source}: ${output}`)
-  return value
-}
 
 const usedBy = (side: MeasuredMysql): ReadonlyMap<string, number> =>
   new Map(
