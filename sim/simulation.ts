@@ -53,6 +53,9 @@ const LEASE_SEED = 0x1ea5e
 /** One seed in four has slow links and busy machines in addition to its other faults. */
 const hasSlowdowns = (seed: number): boolean => seed % 64 >= 16 && seed % 64 < 32
 const SLOWDOWN_SEED = 0x510
+/** Two seeds in three use deltas with moves, apart from the first ones, which mutants name. */
+const hasMoves = (seed: number): boolean => seed >= 2000 && seed % 3 !== 0
+
 /** One seed in 128 ends with a minute without the registry, which takes seconds. */
 const hasAbsence = (seed: number): boolean => seed % 128 === 27
 
@@ -144,6 +147,10 @@ export class Simulation {
   }
 
   // -------------------------------------------------------------- processes
+
+  get hasMoves(): boolean {
+    return hasMoves(this.#dependencies.seed)
+  }
 
   /** @param kind determines the client's random numbers: another name changes what each seed does */
   newClient(kind: string): SimClient {

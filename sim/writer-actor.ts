@@ -4,6 +4,7 @@
  */
 import { VolumeError } from '../src/protocol/errors.ts'
 import { blockNumber, type Lsn, type VolumeId, volumeName } from '../src/protocol/lsn.ts'
+import { FIRST_RECORD_FORMAT, RECORD_FORMAT } from '../src/protocol/record.ts'
 import type { Change } from '../src/volume/records/change.ts'
 import type { VolumeWriter } from '../src/volume/writing/writer.ts'
 import type { SimClient } from './client.ts'
@@ -76,12 +77,14 @@ export class WriterActor {
 
   /** Opens the volume. */
   async open(): Promise<void> {
-    const { swarm } = this.#simulation
+    const { swarm, hasMoves } = this.#simulation
     const writer = await this.client.volumes.open(this.volume, {
       cacheBytes: swarm.blockBytes * swarm.writer.cacheBlocks,
       unackedBytesMax: swarm.writer.unackedBytesMax,
       frameBytes: swarm.writer.frameBytes,
       compressBytesMin: swarm.writer.packBytesMin,
+      // The format can change at any time.
+      recordFormat: () => (hasMoves && this.#random.chance(0.9) ? RECORD_FORMAT : FIRST_RECORD_FORMAT),
     })
     const { epoch } = writer.volume
     const timeline = this.#model.timelineOf(epoch)
@@ -156,6 +159,8 @@ export class WriterActor {
     // Programs usually read a block before they change it, which puts it into the cache for deltas.
     if (this.#random.chance(0.3)) {
       for (const step of steps) if ('block' in step && step.how === 'delta') await this.#read(step.block)
+    } else if (this.#simulation.hasMoves && this.#random.chance(0.25)) {
+      for (const step of steps) if ('block' in step) await writer.loadForDeltas(blockNumber(step.block), 2)
     }
     const zeros = new Uint8Array(this.#simulation.swarm.blockBytes)
     const shape = steps.map(
@@ -201,6 +206,8 @@ export class WriterActor {
         for (let at = REPEATED_BYTES; at < bytes.length; at += REPEATED_BYTES) bytes.copyWithin(at, 0, REPEATED_BYTES)
       return bytes
     }
+    // A delta that is applied twice, or to another version, then gives other bytes.
+    if (this.#simulation.hasMoves) bytes.copyWithin(this.#random.below(bytes.length), this.#random.below(bytes.length))
     for (let n = this.#random.between(1, 3); n > 0; n--) {
       const at = this.#random.below(bytes.length / GRANULE_BYTES) * GRANULE_BYTES
       this.#random.fill(bytes.subarray(at, at + this.#random.between(1, GRANULE_BYTES)))

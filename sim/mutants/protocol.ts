@@ -120,6 +120,14 @@ export const PROTOCOL_MUTANTS: readonly Mutant[] = [
     find: 'block.set(payload.subarray(from, to), first * GRANULE_BYTES)',
     replace: 'block.set(payload.subarray(from, to), Math.max(0, first - 1) * GRANULE_BYTES)',
   }),
+  {
+    name: 'moves applied in place',
+    rule: 'A delta with moves copies from the previous version, not from bytes that it has already replaced.',
+    file: 'src/protocol/moves.ts',
+    find: 'const NEW_AT = 2 * PAYLOAD_BYTES_MAX',
+    replace: 'const NEW_AT = OLD_AT',
+    runner: { kind: 'seeds', from: 2000, seeds: 20 },
+  },
   delta({
     name: 'sparse record keeps old content',
     rule: 'A sparse FULL record starts from zeros.',

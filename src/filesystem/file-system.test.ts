@@ -65,6 +65,7 @@ function asWriter(device: RememberingDevice) {
     readRun: async (first: BlockNumber, count: number, take: (bytes: Uint8Array, index: number) => void) =>
       readBlocks(device, first, count, take),
     prefetch: () => {},
+    loadForDeltas: () => undefined,
     prepare,
     append: (changes: readonly Change[]) => prepare() ?? device.append(changes),
     sync: () => device.sync(),

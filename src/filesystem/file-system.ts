@@ -265,9 +265,9 @@ export class FileSystem implements FileOperations {
     return this.#content.read(this.#metadata.inode(target), offset, into)
   }
 
-  write(target: Ino, offset: number, bytes: Uint8Array, onAccepted?: () => void): Eventual<number> {
+  write(target: Ino, offset: number, bytes: Uint8Array, onAccepted?: () => void, isUpdate?: boolean): Eventual<number> {
     this.#checkWritable()
-    return this.#content.write(this.#metadata.inode(target), offset, bytes, onAccepted)
+    return this.#content.write(this.#metadata.inode(target), offset, bytes, onAccepted, isUpdate)
   }
 
   copyRange(source: Ino, offset: number, target: Ino, targetOffset: number, length: number): Eventual<number> {

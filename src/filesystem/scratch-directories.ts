@@ -250,9 +250,9 @@ export class ScratchDirectories implements FileOperations {
     return system.read(at, offset, into)
   }
 
-  write(target: Ino, offset: number, bytes: Uint8Array, onAccepted?: () => void): Eventual<number> {
+  write(target: Ino, offset: number, bytes: Uint8Array, onAccepted?: () => void, isUpdate?: boolean): Eventual<number> {
     const { system, ino: at } = this.#locate(target)
-    return system.write(at, offset, bytes, onAccepted)
+    return system.write(at, offset, bytes, onAccepted, isUpdate)
   }
 
   copyRange(source: Ino, offset: number, target: Ino, targetOffset: number, length: number): Eventual<number> {

@@ -40,9 +40,6 @@ const HELD_BYTES_MAX = 64 << 20
 /** Added on a mount that writes back, so that waiting write-backs alone never keep reads out. */
 const WRITE_BACK_BYTES_MAX = BACKGROUND_MAX * RECEIVE_BYTES
 
-/** Receive buffers that are kept for later requests. With a `PageQueue`, each background request may need one. */
-const SPARE_BUFFERS_MAX = 32
-
 export type EndReason =
   /** The file system was unmounted, and the last file was closed. */
   | 'unmounted'
@@ -188,8 +185,8 @@ export class FuseDevice {
     this.#heldBytes += length
     void released.then(() => {
       this.#heldBytes -= length
-      const spareMax = this.server.counts.queued > 0 ? BACKGROUND_MAX : SPARE_BUFFERS_MAX
-      if (this.#spare.length < spareMax) this.#spare.push(buffer)
+      // Each background request may wait, for a `PageQueue` or for the previous versions of its pages.
+      if (this.#spare.length < BACKGROUND_MAX) this.#spare.push(buffer)
       this.#resume()
     })
   }

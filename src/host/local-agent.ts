@@ -3,6 +3,7 @@
 import { join } from 'node:path'
 import { writeHostStage } from '../instance/failure-detection/host-stage.ts'
 import { STAGES } from '../instance/failure-detection/timeouts.ts'
+import { RECORD_FORMAT } from '../protocol/record.ts'
 import type { KeyTable } from '../storage/zone/key-board.ts'
 import { ownVersion } from '../system/own-version.ts'
 import { isAlive } from '../system/process/process-identity.ts'
@@ -167,7 +168,13 @@ export class LocalAgent implements HostAgent {
         if (keys !== null) keepManagerKeys(home, keys)
         writeMembership(home, membership, removed)
         await this.#follow(membership)
-        return { version: VERSION, settings: settingHashes(), canRevoke: true, hasMaintenanceMode: true }
+        return {
+          version: VERSION,
+          settings: settingHashes(),
+          canRevoke: true,
+          hasMaintenanceMode: true,
+          recordFormat: RECORD_FORMAT,
+        }
       },
       renewEtcdTrust: async () => (await this.#etcd)?.renewTrust() ?? false,
       installCrossRegionEtcd: async ({ versions }) => (await this.#crossRegionMembers()).install(versions),

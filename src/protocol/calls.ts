@@ -215,6 +215,8 @@ export interface NodeStatus {
   readonly space?: SpaceLevel
   /** Whether appends are refused because too much log is not in layers yet. Missing in earlier versions. */
   readonly isOverloaded?: boolean
+  /** The newest record format that it reads. Missing up to 0.4.0. */
+  readonly recordFormat?: number
   readonly applyDelayMs: number
   readonly freeBytes: number
   readonly logBytes: number

@@ -23,6 +23,9 @@ const SEQUENCES_ENCODED = 0x80
 /** A payload that compression shortens by less than an eighth stays uncompressed, because that is faster to read. */
 const COMPRESSED_SHARE_MAX = 0.875
 
+/** Compressing smaller payloads costs more than six copies save: 2 to 3 us for 1 KiB, 8 to 30 us for a block. */
+export const COMPRESS_BYTES_MIN = 1024
+
 const zstd = openZstd(PAYLOAD_BYTES_MAX)
 
 /** A copy of the payload, aligned to four bytes so that it can be read as words. */

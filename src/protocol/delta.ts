@@ -7,7 +7,8 @@
 
 import { decompress } from './compression.ts'
 import { VolumeError } from './errors.ts'
-import { FLAG_COMPRESSED, FLAG_SPARSE, RecordKind } from './record.ts'
+import { applyMoves } from './moves.ts'
+import { FLAG_COMPRESSED, FLAG_MOVES, FLAG_SPARSE, RecordKind } from './record.ts'
 
 export const GRANULE_BYTES = 16
 const RANGE_HEADER_BYTES = 4
@@ -76,6 +77,12 @@ export function applyRanges(payload: Uint8Array, block: Uint8Array): void {
   }
 }
 
+/** Applies the decompressed payload of a DELTA record with these flags. @throws VolumeError `Corrupt` */
+export function applyDelta(flags: number, payload: Uint8Array, block: Uint8Array): void {
+  if (flags & FLAG_MOVES) applyMoves(payload, block)
+  else applyRanges(payload, block)
+}
+
 /** Applies a record to `block`, which holds the previous version (for FULL and TRIM, any content). */
 export function applyRecord(
   record: { readonly kind: RecordKind; readonly flags: number; readonly payload: Uint8Array },
@@ -95,7 +102,7 @@ export function applyRecord(
       }
       return
     case RecordKind.DELTA:
-      applyRanges(payload, block)
+      applyDelta(record.flags, payload, block)
       return
     case RecordKind.TRIM:
       block.fill(0)

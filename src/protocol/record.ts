@@ -33,6 +33,16 @@ export const FLAG_SPARSE = 1
 /** Flag of a FULL or DELTA record: the payload is compressed (`compression.ts`). */
 export const FLAG_COMPRESSED = 2
 
+/** Flag of a DELTA record: the payload has moves (`moves.ts`) instead of ranges. */
+export const FLAG_MOVES = 4
+
+/** The record format of all versions up to 0.4.0, which do not report one. */
+export const FIRST_RECORD_FORMAT = 1
+/** The newest record format that this version reads. It adds `FLAG_MOVES`. */
+export const RECORD_FORMAT = 2
+
+export const hasMoves = ({ flags }: Pick<RecordHeader, 'flags'>): boolean => (flags & FLAG_MOVES) !== 0
+
 /** A payload never exceeds one block of the largest size that a volume may have. */
 export const PAYLOAD_BYTES_MAX = 65_536
 

@@ -28,6 +28,7 @@ import { FleetHealth } from '../volume/fleet/fleet-health.ts'
 import type { Fleet } from '../volume/tcp-fleet.ts'
 import { limitHeapGrowth } from './heap-growth.ts'
 import type { RegionSecrets } from './region-secrets.ts'
+import type { RecordFormats } from './storage/record-formats.ts'
 import type { RegionStorage } from './storage/region-storage.ts'
 import { machineOf } from './storage/storage-layout.ts'
 import type { StorageZones } from './storage/storage-zones.ts'
@@ -78,6 +79,7 @@ export interface RegionMaintenanceOptions {
   readonly missedSettings: MissedSettings | undefined
   readonly storage: StorageMaintenance
   readonly storageNodes: RegionStorage
+  readonly recordFormats: RecordFormats
   readonly topology: TopologyUpdates
   readonly logExports: LogExports
   readonly activity: ActivityDelivery
@@ -179,6 +181,7 @@ export class RegionMaintenance {
     this.#unready = unready
     storage.handleNodeStatus(nodes, zones.status().length, unready)
     zones.restartHung(this.#lost, LOST_AFTER_MS)
+    await this.#options.recordFormats.update(nodes, zones.status().length)
   }
 
   async #watch(): Promise<void> {

@@ -49,6 +49,7 @@ import { ControlStore } from '../records/clusters/control-store.ts'
 import { globalOfCluster } from '../records/global/global-table.ts'
 import { singleMachine } from '../records/machines/machine-records.ts'
 import { enforceInNewHome } from '../records/machines/network-mode.ts'
+import { fullPairs } from '../records/regions/paired-regions.ts'
 import { parameterFamily } from '../records/resources/parameter-family.ts'
 import { Authority } from '../services/certificates/authority.ts'
 import { InsightsDelivery } from '../services/insights/insights-delivery.ts'
@@ -94,6 +95,7 @@ import { measureOwnHost } from './status/own-host-figures.ts'
 import { poolStatuses } from './status/pool-report.ts'
 import { RegionInspector } from './status/region-inspector.ts'
 import { chooseCopies, keepsSpare } from './storage/copies.ts'
+import { RecordFormats } from './storage/record-formats.ts'
 import { RegionStorage } from './storage/region-storage.ts'
 import { ZONES } from './storage/storage-layout.ts'
 import type { StorageZones } from './storage/storage-zones.ts'
@@ -123,6 +125,7 @@ export class Region {
   readonly maintenanceMode: MaintenanceMode
   readonly zones: StorageZones
   readonly storageNodes: RegionStorage
+  readonly recordFormats: RecordFormats
   readonly control: RegionControl
   readonly storage: StorageMaintenance
   readonly backups: BackupStores
@@ -204,6 +207,8 @@ export class Region {
     const { volumes } = fleet
     const storageNodes = new RegionStorage({ registry, fleet, machines, copies, settings: nodeSettings, say })
     const { zones } = storageNodes
+    const pairedRegions = () => fullPairs(database)
+    this.recordFormats = new RecordFormats({ registry, hasSeveralHosts: replica !== undefined, pairedRegions, say })
     const released = new ReleasedVolumes(fleet, say)
     const records = { store, region: space.region, account: accountId(database) }
     this.maintenanceMode = new MaintenanceMode({ records, hosts, say })
@@ -343,6 +348,7 @@ export class Region {
       certificates: this.certificates,
       insights: new InsightsDelivery({ region: control.regionInsights, accounts, logError }),
       maintenanceMode: this.maintenanceMode,
+      recordFormats: this.recordFormats,
       missedSettings: replica && new MissedSettings({ machines, hosts, control }),
       control,
       hosts,

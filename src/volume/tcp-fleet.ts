@@ -8,6 +8,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { Membership } from './fleet/membership.ts'
+import { cachedRecordFormat } from './fleet/record-format.ts'
 import type { Clock } from './nodes/clock.ts'
 import { NodeClient } from './nodes/node-client.ts'
 import { SocketTransport } from './nodes/real-socket-transport.ts'
@@ -80,6 +81,7 @@ export function openFleet(registry: Registry): Fleet {
     clock,
     random: () => Math.random(),
     newKey: () => randomBytes(KEY_BYTES).toString('base64url'),
+    recordFormat: cachedRecordFormat(registry, clock),
     defer: (callback) => {
       setImmediate(callback)
     },

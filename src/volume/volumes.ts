@@ -136,7 +136,7 @@ export class Volumes {
 
   async #open(id: VolumeId, options: Partial<WriterOptions>, claim: typeof claimEpoch): Promise<VolumeWriter> {
     const opened = await new VolumeOpening(this.#dependencies, id, claim).run()
-    const { client, blockReader, registry } = this.#dependencies
+    const { client, blockReader, registry, recordFormat = DEFAULT_WRITER_OPTIONS.recordFormat } = this.#dependencies
     const writer = new VolumeWriter(
       {
         client,
@@ -146,7 +146,7 @@ export class Volumes {
         pause: (ms) => this.#dependencies.pause(ms),
       },
       opened,
-      { ...DEFAULT_WRITER_OPTIONS, holdsBackSurplus: registry.spansHosts !== true, ...options },
+      { ...DEFAULT_WRITER_OPTIONS, holdsBackSurplus: registry.spansHosts !== true, recordFormat, ...options },
     )
     this.#writers.add(writer)
     return writer

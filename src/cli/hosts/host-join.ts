@@ -18,6 +18,7 @@ import { connectToJoin } from '../../host/peers/peer-connection.ts'
 import { settingHashes } from '../../host/peers/shared-settings.ts'
 import { checkBackupStore } from '../../host/store-check/store-check.ts'
 import { writeHostStage } from '../../instance/failure-detection/host-stage.ts'
+import { RECORD_FORMAT } from '../../protocol/record.ts'
 import { ask, askOver } from '../../region/commands/control-socket.ts'
 import { lockHome } from '../../region/home-lock.ts'
 import { checkPorts } from '../../region/hosts/own-address.ts'
@@ -65,6 +66,7 @@ async function register(
     publicKey,
     mountProblem,
     hasPresets: true,
+    recordFormat: RECORD_FORMAT,
     nowMs: Date.now(),
     settings: settingHashes(),
   }

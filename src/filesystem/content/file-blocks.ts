@@ -74,6 +74,13 @@ export class FileBlocks {
     for (const { place, count } of this.runs(inode, first, end)) device.prefetch?.(place, count)
   }
 
+  /** Loads the present versions of the blocks [first, end) of a file, which are about to be overwritten. */
+  loadForDeltas(inode: Inode, first: number, end: number): Eventual<void> {
+    const { device } = this.#metadata
+    const runs = [...this.runs(inode, first, end)]
+    return whenSettled(runs.flatMap(({ place, count }) => device.loadForDeltas?.(place, count) ?? []))
+  }
+
   /** The blocks [first, end) of a file that are below its end and not in holes, as runs of neighbours on the device. */
   *runs(inode: Inode, first: number, end: number): Iterable<BlockRun> {
     const last = Math.min(end, Math.ceil(inode.size / this.#blockBytes))

@@ -21,6 +21,11 @@ import { ReadAhead } from './read-ahead.ts'
 
 /** A read that was overtaken by writes this often queues behind them. */
 const READ_RETRIES_MAX = 3
+/**
+ * Short writes load their previous versions while they queue, so that round trips overlap. Long ones would displace each other's
+ * blocks from the cache, and keep commits waiting at the storage node.
+ */
+const EARLY_LOAD_BLOCKS_MAX = 16
 
 export class FileContent {
   readonly removal: FileRemoval
@@ -69,7 +74,7 @@ export class FileContent {
 
   // -------------------------------------------------------------- writing
 
-  write(inode: Inode, offset: number, bytes: Uint8Array, onAccepted?: () => void): Eventual<number> {
+  write(inode: Inode, offset: number, bytes: Uint8Array, onAccepted?: () => void, isUpdate = false): Eventual<number> {
     checkRegular(inode)
     checkRange(offset, bytes.length)
     if (bytes.length > WRITE_BYTES_MAX)
@@ -77,11 +82,23 @@ export class FileContent {
     if (bytes.length === 0) return 0
     // `slice` copies a Uint8Array but not a Buffer: the code below relies on copies.
     const array = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
-    return inode.runInOrder(() =>
-      andThen(this.blocks.readEdges(inode, offset, offset + array.length), (edges) =>
+    const end = offset + array.length
+    const write = () =>
+      andThen(this.blocks.readEdges(inode, offset, end), (edges) =>
         this.#metadata.transact((transaction) => this.#write(transaction, inode, offset, array, edges), onAccepted),
-      ),
-    )
+      )
+    const hasVersions = isUpdate && offset < inode.unwrittenFrom && this.#metadata.device.loadForDeltas !== undefined
+    inode.unwrittenFrom = Math.max(inode.unwrittenFrom, end)
+    return hasVersions ? this.#afterLoading(inode, offset, end, write) : inode.runInOrder(write)
+  }
+
+  /** Runs a write in its turn, when the device has the previous versions of its blocks. */
+  #afterLoading(inode: Inode, from: number, to: number, write: () => Eventual<number>): Eventual<number> {
+    const [first, end] = [Math.floor(from / this.#blockBytes), Math.ceil(to / this.#blockBytes)]
+    if (end - first > EARLY_LOAD_BLOCKS_MAX)
+      return inode.runInOrder(() => andThen(this.blocks.loadForDeltas(inode, first, end), write))
+    const loaded = this.blocks.loadForDeltas(inode, first, end)
+    return inode.runInOrder(() => andThen(loaded, write))
   }
 
   #write(
@@ -226,6 +243,7 @@ export class FileContent {
     return inode.runInOrder(() => {
       checkAlive(inode)
       if (!isPunching) this.#checkSpace(inode, offset, end)
+      inode.unwrittenFrom = Math.min(inode.unwrittenFrom, inode.size)
       // Blocks behind the end of the file are zeros already.
       const zeroEnd = end < inode.size ? end : Math.ceil(inode.size / this.#blockBytes) * this.#blockBytes
       const isInside = isZeroing && offset < zeroEnd

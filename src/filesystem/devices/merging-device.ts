@@ -16,7 +16,10 @@ const HELD_BLOCKS_MAX = 32
 /** The time for which the writer keeps records that no `sync` waits for. */
 const HOLD_MS = 20
 
-type Writer = Pick<VolumeWriter, 'blockBytes' | 'readInPlace' | 'readRun' | 'prefetch' | 'prepare' | 'append' | 'sync'>
+type Writer = Pick<
+  VolumeWriter,
+  'blockBytes' | 'readInPlace' | 'readRun' | 'prefetch' | 'loadForDeltas' | 'prepare' | 'append' | 'sync'
+>
 
 const isWrite = (change: Change): change is Extract<Change, { readonly block: BlockNumber }> => 'block' in change
 
@@ -49,6 +52,10 @@ export class MergingDevice implements BlockDevice {
 
   prefetch(first: BlockNumber, count: number): void {
     this.#writer.prefetch(first, count)
+  }
+
+  loadForDeltas(first: BlockNumber, count: number): Promise<void> | undefined {
+    return this.#writer.loadForDeltas(first, count)
   }
 
   append(changes: readonly Change[], onAccepted?: () => void): Lsn | Promise<void> {

@@ -30,6 +30,8 @@ export interface BlockDevice {
   readRun?(first: BlockNumber, count: number, take: (bytes: Uint8Array, index: number) => void): Eventual<void>
   /** Starts reading blocks that will probably be needed soon. Absent on devices without a cache. */
   prefetch?(first: BlockNumber, count: number): void
+  /** Loads blocks that are about to be overwritten, and never fails. Absent on devices that store no deltas. */
+  loadForDeltas?(first: BlockNumber, count: number): Promise<void> | undefined
   /**
    * Appends one mini-transaction, which becomes visible at once and as a whole; when it throws, nothing has changed. No
    * block may occur twice, and trims come first. The bytes are copied before it returns.

@@ -164,9 +164,10 @@ export interface FileOperations {
    * done.
    * @param onAccepted called at most once, during the operation, when it cannot be refused any more: the caller may already report
    * success, while most of the work is still to be done. An error after that means that the file system has failed
+   * @param isUpdate a hint that the bytes resemble those that they replace, which are therefore worth reading for a delta
    * @returns the number of bytes
    */
-  write(target: Ino, offset: number, bytes: Uint8Array, onAccepted?: () => void): Eventual<number>
+  write(target: Ino, offset: number, bytes: Uint8Array, onAccepted?: () => void, isUpdate?: boolean): Eventual<number>
   /**
    * Copies bytes from one file to another, or within a file, as `write` would.
    * @returns the number of bytes: possibly fewer than `length`, and 0 only at the end of the source. If both offsets are multiples of

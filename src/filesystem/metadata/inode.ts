@@ -52,6 +52,8 @@ export class Inode implements InodeRecord {
   isFreed = false
   /** Incremented by every change of the content, so that a read that had to wait can tell whether to start again. */
   version = 0
+  /** A hint that the file has only zeros from this offset on, because `fallocate` has extended it. */
+  unwrittenFrom = Number.POSITIVE_INFINITY
   readonly scans: SequentialScan[] = []
   /** Settles after the last queued operation on the content; undefined when none is queued. */
   #queueTail: Promise<void> | undefined

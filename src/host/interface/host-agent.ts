@@ -129,7 +129,7 @@ export interface HostOperations
    * Stores the machines of the region, and starts or stops the relay and the member of etcd accordingly.
    * @param keys for a host that is a manager
    * @param removed the names of all former machines
-   * @returns `canRevoke` unless the agent is of a version without `renewEtcdTrust`; `hasMaintenanceMode` likewise
+   * @returns `canRevoke` unless the agent is of a version without `renewEtcdTrust`; `hasMaintenanceMode` and `recordFormat` likewise
    */
   setMembership: {
     takes: { readonly membership: Membership; readonly keys: ManagerKeys | null; readonly removed?: readonly string[] }
@@ -138,6 +138,7 @@ export interface HostOperations
       readonly settings: SettingHashes
       readonly canRevoke?: true
       readonly hasMaintenanceMode?: true
+      readonly recordFormat?: number
     }
   }
   /** Restarts the member of etcd if it still accepts a removed host. Responds when the earlier process has exited: whether there was one. */

@@ -30,6 +30,8 @@ export interface PairedRegion {
   /** PEM: the authorities of its database servers, as in its `authority.crt`. */
   readonly serverAuthorities: string
   readonly accounts: readonly RegionAccount[]
+  /** The newest record format that its secondaries read. Missing up to 0.4.0. */
+  readonly recordFormat?: number
   /** The limit that this region has recorded for the pairing, never a part of the other one's description. Missing: `full`. */
   readonly role?: PairingRole
 }
@@ -96,6 +98,7 @@ export function parsePairedRegion(value: unknown, path = 'region'): PairedRegion
     linkAuthority: parseAuthority(fields.linkAuthority, `${path}.linkAuthority`),
     serverAuthorities: matching(fields.serverAuthorities, `${path}.serverAuthorities`, CERTIFICATES, 'certificates'),
     accounts: list(fields.accounts, `${path}.accounts`, parseAccount),
+    ...(fields.recordFormat !== undefined && { recordFormat: integer(fields.recordFormat, `${path}.recordFormat`, 1) }),
   }
 }
 

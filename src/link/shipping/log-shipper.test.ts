@@ -40,7 +40,7 @@ class Primary implements Disposable {
     const node = { logFileBytes: 64 << 10, logRetainBytes: 64 << 10, logReplayBytes: 64 << 10, flushBytes: 16 << 10 }
     const fleet = await LocalFleet.start({ copies: 1, zones: ['a'], nodesPerZone: 1, node })
     const { volumes } = fleet.client()
-    const primary = new Primary(fleet, await volumes.open(await volumes.create(SMALL)))
+    const primary = new Primary(fleet, await volumes.open(await volumes.create(SMALL), { recordFormat: () => 2 }))
     await primary.write(8)
     primary.ship(secondaries)
     return primary
@@ -298,4 +298,18 @@ describe('a primary answers', () => {
     primary.shipper.setSecondaries([])
     await assert.rejects(waiting, { code: 'Forbidden' })
   })
+})
+
+it('a secondary of an older version is reseeded instead of getting deltas with moves', async () => {
+  using primary = await Primary.start()
+  const { position, source } = await new Follower(primary).copy()
+  const answer = answerShippingCalls(() => primary.shipper.callsOf(WEST))
+  const needsCopy = async () => 'needsCopy' in ((await answer('log.read', { ...WEST, position })).result as object)
+  await primary.write(1)
+  assert.equal(await needsCopy(), false)
+  const [block, bytes] = [...primary.blocks][0]!
+  await primary.writer.write([{ block: blockNumber(block), bytes: bytes.copyWithin(8, 0) }])
+  await primary.writer.sync()
+  await primary.fleet.until('the moves are refused', needsCopy)
+  assert(!('needsCopy' in (await source.read(position))))
 })

@@ -1,12 +1,13 @@
 /** The calls of a secondary as messages between regions, for both ends. Each checks all that the other one sends. */
 import type { CopyNeeded, SourceCluster, SourcePoint } from '../../backup/secondary/piece-source.ts'
 import { type BlockNumber, blockNumber, lsn, volumeId } from '../../protocol/lsn.ts'
+import { decodeRecords, hasMoves, RECORD_FORMAT } from '../../protocol/record.ts'
 import { integer, record, text } from '../../system/text/json-fields.ts'
 import { BLOCKS_MAX } from '../../volume/records/change.ts'
 import { type Answer, type CallHandler, printable } from '../connection/call-channel.ts'
 import { LinkError } from '../interface/link-error.ts'
 import type { Secondary } from '../interface/region-links.ts'
-import { decodePieces, encodePieces } from './log-pieces.ts'
+import { decodePieces, encodePieces, unpack } from './log-pieces.ts'
 import type { ShippingCalls } from './log-shipper.ts'
 
 /** The part of a secondary's name that it says itself. Its certificate says its region. */
@@ -42,12 +43,18 @@ const parseBlock = (value: unknown, path: string): BlockNumber => blockNumber(in
 /** @param callsOf throws if the secondary is not served */
 export function answerShippingCalls(callsOf: (claim: SecondaryClaim) => ShippingCalls): CallHandler {
   return async (name, argument): Promise<Answer> => {
-    const { source, id, term, position, from, timeMs } = record(argument, 'argument')
+    const { source, id, term, position, from, timeMs, recordFormat } = record(argument, 'argument')
     const calls = callsOf({ source: text(source, 'source'), id: text(id, 'id'), term: integer(term, 'term') })
     switch (name) {
       case 'log.read': {
         const batch = await calls.read(parsePosition(position, 'position'))
         if ('needsCopy' in batch) return { result: batch }
+        // Writers stop using moves a few seconds after an older region was paired.
+        if (
+          recordFormat === undefined &&
+          batch.pieces.some(({ content }) => decodeRecords(unpack(content)).some(hasMoves))
+        )
+          return { result: { needsCopy: 'a part of the log needs a newer version of Borealis' } }
         return { result: { timeMs: batch.timeMs, cluster: batch.cluster }, attachment: encodePieces(batch.pieces) }
       }
       case 'log.beginCopy':
@@ -78,7 +85,7 @@ export function sendShippingCalls(
   }
   return {
     async read(position) {
-      const { fields, attachment } = await call('log.read', { position })
+      const { fields, attachment } = await call('log.read', { position, recordFormat: RECORD_FORMAT })
       return (
         parseCopyNeeded(fields) ?? {
           pieces: decodePieces(attachment),

@@ -108,6 +108,7 @@ export async function buildStatus(region: Region, origin?: CommandOrigin): Promi
     instances,
     copies: region.storageNodes.copies,
     copiesWarning: region.databases === undefined ? copiesWarning(region.storageNodes.copies) : FOLDER_WARNING,
+    recordFormat: region.recordFormats.current,
     hostLossWarning: region.storageNodes.lossWarning,
     failureDetection: {
       preset: region.failureDetection.setting.preset,

@@ -10,6 +10,7 @@ import { peerFiles, readCredentials, readRemovedHosts } from '../../host/peers/m
 import { usesExternalEtcd } from '../../host/peers/open-etcd.ts'
 import { differingSettings } from '../../host/peers/shared-settings.ts'
 import { isRestoredCopy } from '../../jobs/verification/restored-copy.ts'
+import { FIRST_RECORD_FORMAT, RECORD_FORMAT } from '../../protocol/record.ts'
 import { type ClusterRecord, machineOf as machineOfInstance } from '../../records/clusters/cluster-records.ts'
 import { ControlPlaneError } from '../../records/control-plane-error.ts'
 import { stageOf } from '../../records/machines/detection-setting.ts'
@@ -160,6 +161,10 @@ export class HostCommands {
     if (request.hasPresets !== true && stageOf(this.#region.failureDetection.setting) !== 'dedicated')
       throw new UserError(
         "this machine runs an older version of Borealis, which lacks the region's preset for failure detection: upgrade it",
+      )
+    if (integer(request.recordFormat ?? FIRST_RECORD_FORMAT, 'recordFormat') < RECORD_FORMAT)
+      throw new UserError(
+        "this machine runs an older version of Borealis, which cannot read the region's volumes: upgrade it",
       )
     const settings = differingSettings(record(request.settings, 'settings'))
     if ((request.isEtcdExternal === true) !== usesExternalEtcd(this.#region.home)) settings.push('BOREALIS_ETCD_URLS')

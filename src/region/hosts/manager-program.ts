@@ -106,6 +106,7 @@ async function lead(
     say(`manager: its election has no event: ${messageOf(error)}`)
   }
   const loop = new MembershipLoop(region, replica.barrier, say)
+  region.recordFormats.hosts = loop.logReaders
   const commands = new RegionCommands(region)
   const ended = signal.aborted ? Promise.resolve() : once(signal, 'abort')
   loop.start()

@@ -15,6 +15,7 @@ import {
 import type { Barrier } from '../../system/barrier.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { Region } from '../region.ts'
+import type { LogReader } from '../storage/record-formats.ts'
 import { nextManagerChange, removedMachines, wantedManagers } from './machine-plan.ts'
 
 const STEP_MS = 250
@@ -33,6 +34,8 @@ interface Delivery {
   readonly canRevoke?: true
   /** Missing for an agent of a version without maintenance mode. */
   readonly hasMaintenanceMode?: true
+  /** @see NodeStatus.recordFormat */
+  readonly recordFormat?: number
 }
 
 /**
@@ -102,6 +105,8 @@ export class MembershipLoop {
     const isOlder = (name: string): boolean => this.answers(name) && !this.#delivered.get(name)?.hasMaintenanceMode
     return this.list.machines.flatMap(({ name, isManager }) => (isManager && isOlder(name) ? name : []))
   }
+
+  readonly logReaders = (): LogReader[] => this.list.machines.map(({ name }) => this.#delivered.get(name))
 
   /** Tells whether a machine refuses the former machine `removed`. */
   revocation({ name, isManager }: MachineRecord, removed: string): Revocation {

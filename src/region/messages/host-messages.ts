@@ -23,6 +23,8 @@ export interface JoinRequest {
   readonly etcdVersion?: string
   /** Whether it can follow the region's preset for failure detection. Missing in earlier versions. */
   readonly hasPresets?: boolean
+  /** @see NodeStatus.recordFormat */
+  readonly recordFormat?: number
   /** Missing if it has no backup store, and in earlier versions. */
   readonly backupStore?: StoreAccess
   readonly nowMs: number

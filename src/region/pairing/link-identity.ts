@@ -4,6 +4,7 @@ import type { EndpointNamespace } from '../../gateway/endpoint-name.ts'
 import type { Machine } from '../../host/peers/machine.ts'
 import type { PeerCredentials } from '../../host/peers/membership.ts'
 import type { LinkAddress, PairedRegion, RegionAccount } from '../../link/interface/paired-region.ts'
+import { RECORD_FORMAT } from '../../protocol/record.ts'
 import { type LinkSettings, regionAccounts } from '../../records/regions/paired-regions.ts'
 import { openSecret, sealSecret } from '../../records/sealing/secret-texts.ts'
 import { type Certified, createAuthority, issuePeer } from '../../system/crypto/certificates.ts'
@@ -80,6 +81,7 @@ export class LinkIdentity {
       linkAuthority: settings.authority.certificate,
       serverAuthorities: authority.certificate,
       accounts: this.accounts(),
+      recordFormat: RECORD_FORMAT,
     }
   }
 }

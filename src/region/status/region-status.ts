@@ -212,6 +212,8 @@ export interface RegionStatus {
   readonly copies: CopyCount
   /** A warning about too few copies; null with three and six. */
   readonly copiesWarning: string | null
+  /** The record format that writers use (docs/spec/volume.md). Missing in the first seconds, and up to 0.4.0. */
+  readonly recordFormat?: number | undefined
   /** The hosts whose loss would stop writes or lose data now; null when there are none, and on a single host. */
   readonly hostLossWarning: string | null
   /** Missing if the region runs a version without presets. `waitingFor` is null unless it is still changing to the preset. */

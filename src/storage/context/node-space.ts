@@ -13,8 +13,8 @@ import { spaceLevel } from './space-level.ts'
 
 const CHECK_MS = 100
 /**
- * The share of the reserve that each opening may log: 32 MiB. An engine replays at most 6 MiB of WAL (`max_wal_size`), and
- * writes the pages that this changes.
+ * The share of the reserve that each opening may log: 32 MiB. An engine that was short of space replays at most 8 MiB of
+ * WAL (`checkpoint-pacer.ts`), and writes the pages that this changes.
  */
 const RECOVERY_SHARE = 0.25
 /** The time after which the rest of the reserve is available to the next recovery. */

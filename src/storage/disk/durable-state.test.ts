@@ -137,20 +137,24 @@ describe('a missing copy', () => {
 describe('format 1', () => {
   const fixture = readFileSync(new URL('../../../test/fixtures/durable-state-v1.bin', import.meta.url))
 
-  it('is read and written', () => {
+  function inFormat(version: number): Buffer {
+    const bytes = Buffer.from(fixture)
+    bytes.writeUInt16LE(version, 8)
+    bytes.writeUInt32LE(crc32(bytes.subarray(4, JSON_AT)), 0)
+    return bytes
+  }
+
+  it('is read, and written as format 2', () => {
     const disk = new CrashDisk(1)
     disk.plant(A, fixture)
     const state = read(disk)
     assert.deepEqual(state, { status: 'present', value: { epoch: 2, cutoff: 4096 }, sequence: 2, repaired: true })
-    assert.deepEqual(written({ epoch: 1 }, { epoch: 2, cutoff: 4096 }).bytesOf(B), Uint8Array.from(fixture))
+    assert.deepEqual(written({ epoch: 1 }, { epoch: 2, cutoff: 4096 }).bytesOf(B), Uint8Array.from(inFormat(2)))
   })
 
   it('refuses a newer version', () => {
-    const newer = Buffer.from(fixture)
-    newer.writeUInt16LE(2, 8)
-    newer.writeUInt32LE(crc32(newer.subarray(4, JSON_AT)), 0)
     const disk = written(1)
-    disk.plant(B, newer)
+    disk.plant(B, inFormat(3))
     assert.throws(() => read(disk), hasCode('UnsupportedFormat'))
   })
 })

@@ -19,7 +19,8 @@ import type { Disk } from './disk.ts'
 
 const HEADER_BYTES = 32
 const MAGIC = 0x7453_6f42
-const FORMAT_VERSION = 1
+/** Format 1 has the same layout. Format 2 keeps 0.4.0 from opening a disk that may have deltas with moves. */
+const FORMAT_VERSION = 2
 /** States are read and written as a whole. The largest, a volume with 1,024 truncations and many pins, has about 100 KiB. */
 export const STATE_BYTES_MAX = 16 * 1024 * 1024
 
@@ -174,8 +175,11 @@ function checkCopy(bytes: Uint8Array, path: string): Copy {
   if (view.getUint32(0, true) !== crc32(bytes.subarray(4, HEADER_BYTES)) || view.getUint32(4, true) !== MAGIC)
     return unreadable
   const version = view.getUint16(8, true)
-  if (version !== FORMAT_VERSION) {
-    throw new VolumeError('UnsupportedFormat', `${path} has format ${version}; this version reads ${FORMAT_VERSION}`)
+  if (version < 1 || version > FORMAT_VERSION) {
+    throw new VolumeError(
+      'UnsupportedFormat',
+      `${path} has format ${version}; this version reads up to ${FORMAT_VERSION}`,
+    )
   }
   const sequence = readU64(view, 16)
   const json = bytes.subarray(HEADER_BYTES)

@@ -17,8 +17,8 @@
  * 24 bytes before the payload; the record has 60.
  */
 
-import { decompress } from '../../protocol/compression.ts'
-import { applyRanges, diff } from '../../protocol/delta.ts'
+import { COMPRESS_BYTES_MIN, compress, decompress } from '../../protocol/compression.ts'
+import { applyDelta, applyRanges, diff } from '../../protocol/delta.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { type Lsn, lsn, ZERO_LSN } from '../../protocol/lsn.ts'
 import { FLAG_COMPRESSED, FLAG_SPARSE, RecordKind } from '../../protocol/record.ts'
@@ -37,7 +37,7 @@ export const ENTRY_HEAD_BYTES_MAX = 44
 /** The header fields of an entry, which a `RedoRecord` has as well. */
 export interface EntryHead {
   readonly kind: EntryKind
-  /** The flags of the record (`FLAG_SPARSE`, `FLAG_PACKED`), and `FLAG_EXPANDED`. */
+  /** The flags of the record (`FLAG_SPARSE`, `FLAG_COMPRESSED`, `FLAG_MOVES`), and `FLAG_EXPANDED`. */
   readonly flags: number
   readonly lsn: Lsn
   /** Bytes from `lsn` to the consistency point of its mini-transaction. The entry is visible at R if `lsn + toCpl <= R`. */
@@ -186,10 +186,11 @@ export function plainContent(
 
 let zeros = new Uint8Array(0)
 let sparse = new Uint8Array(0)
+let compressed = new Uint8Array(0)
 
 /**
- * Writes an image of `content`, which must start at a multiple of four bytes. If this is shorter by at least an eighth, it is stored
- * as changes to a block of zeros. Otherwise the plain form is better, as a read only has to copy it.
+ * Writes an image of `content`, which must start at a multiple of four bytes. It is encoded like a FULL record: as changes to a
+ * block of zeros, and compressed, where each saves an eighth.
  * @returns the end of the entry
  */
 export function writeImage(
@@ -203,6 +204,7 @@ export function writeImage(
   if (zeros.length !== content.length) {
     zeros = new Uint8Array(content.length)
     sparse = new Uint8Array(content.length - (content.length >> 3))
+    compressed = new Uint8Array(content.length)
   }
   const length = diff(zeros, content, sparse)
   const head: EntryHead = {
@@ -215,9 +217,11 @@ export function writeImage(
     prevGroup: ZERO_LSN,
     prevBlock: ZERO_LSN,
   }
-  return length < 0
-    ? writeEntry(into, view, at, head, 0, content)
-    : writeEntry(into, view, at, head, FLAG_SPARSE, sparse.subarray(0, length))
+  const [flags, payload] = length < 0 ? [0, content] : [FLAG_SPARSE, sparse.subarray(0, length)]
+  const compressedBytes = payload.length < COMPRESS_BYTES_MIN ? -1 : compress(payload, compressed, 'frequencies')
+  return compressedBytes < 0
+    ? writeEntry(into, view, at, head, flags, payload)
+    : writeEntry(into, view, at, head, flags | FLAG_COMPRESSED, compressed.subarray(0, compressedBytes))
 }
 
 /** Applies the entry at `at` to `content`, which contains the previous version. @throws VolumeError `Corrupt` */
@@ -232,7 +236,7 @@ export function applyEntry(bytes: Uint8Array, view: DataView, at: number, conten
   const stored = bytes.subarray(entryPayloadStart(view, at), at + (word & 0xf_ffff))
   const payload = flags & FLAG_COMPRESSED ? decompress(stored) : stored
   if (kind === RecordKind.DELTA) {
-    applyRanges(payload, content)
+    applyDelta(flags, payload, content)
     return
   }
   if (kind !== RecordKind.FULL && kind !== IMAGE) {

@@ -20,6 +20,7 @@ import {
 } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { type GroupIndex, groupIndex, type VolumeId, ZERO_LSN } from '../../protocol/lsn.ts'
+import { RECORD_FORMAT } from '../../protocol/record.ts'
 import { FEW_GROUPS_MAX } from '../../protocol/segment-reports.ts'
 import type { NodeContext } from '../context/node-context.ts'
 import type { NodeSpace } from '../context/node-space.ts'
@@ -404,6 +405,7 @@ export class NodeCalls {
         isOverloaded: this.#work.isOverloaded,
         applyDelayMs: this.#work.applyDelayMs,
         freeBytes: this.#node.disk.freeBytes(),
+        recordFormat: RECORD_FORMAT,
         logBytes: this.#log.bytes,
         memoryBytes: this.#work.memoryBytes,
         volumes: [...this.#table.volumes].map(([volume, { vdl, fencedEpoch, state }]) => ({

@@ -16,10 +16,12 @@ export class Reads {
   readonly #node: NodeContext
   readonly #table: SegmentTable
   readonly #cache: LayerCache
+  readonly #onLongRead: () => void
   readonly #deferred = new DeferredReads()
   #pages: PagesEncoder | undefined
 
-  constructor(node: NodeContext, table: SegmentTable, cache: LayerCache) {
+  constructor(node: NodeContext, table: SegmentTable, cache: LayerCache, onLongRead: () => void) {
+    this.#onLongRead = onLongRead
     this.#node = node
     this.#table = table
     this.#cache = cache
@@ -28,6 +30,7 @@ export class Reads {
   receive(connection: number, body: Uint8Array): void {
     const read = decodeRead(body)
     this.#node.count('reads')
+    if (read.count > READ_BLOCKS_MAX / 2) this.#onLongRead()
     const nowMs = this.#node.now()
     if (this.#serve(connection, read, nowMs, nowMs) !== undefined) this.#node.count('deferredReads')
   }

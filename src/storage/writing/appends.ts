@@ -197,7 +197,7 @@ export class Appends {
     }
     this.#last = positions.at(-1) ?? this.#last
     this.#node.count('commits')
-    this.#path.work.noteAppend()
+    this.#path.work.noteForeground()
     const waiting = new Map<Segment, number | undefined>()
     staged.forEach(({ segment, records, vdl, groupPoint, connection }, i) => {
       segment.insert(records, positions[i] as LogPosition)

@@ -85,7 +85,7 @@ export class BackgroundWork {
   #jobMs = 0
   /** A paced job continues at this time. */
   #pausedToMs = 0
-  #appendedAtMs = Number.NEGATIVE_INFINITY
+  #foregroundAtMs = Number.NEGATIVE_INFINITY
   #bytesPerMs = RATE_FIRST
   #memoryBytes = 0
   #applyDelayMs = 0
@@ -159,9 +159,9 @@ export class BackgroundWork {
     this.#countedBytes.set(segment, bytes)
   }
 
-  /** Call it when appends were logged. */
-  noteAppend(): void {
-    this.#appendedAtMs = this.#node.now()
+  /** Call it when appends were logged, or a recovery or a scan has read blocks. */
+  noteForeground(): void {
+    this.#foregroundAtMs = this.#node.now()
   }
 
   forget(segment: Segment): void {
@@ -288,7 +288,7 @@ export class BackgroundWork {
   /** Not if flushes wait for the job with much memory, or if layers pile up. */
   #isPaced({ kind, segment }: Job, nowMs: number): boolean {
     const appendingMs = this.#applyDelayMs > 0 ? APPENDING_BEHIND_MS : APPENDING_MS
-    if (kind !== 'compact' || nowMs - this.#appendedAtMs >= appendingMs) return false
+    if (kind !== 'compact' || nowMs - this.#foregroundAtMs >= appendingMs) return false
     return this.#memoryBytes < this.#node.options.memoryBytesMax / 2 && !hasFullMerge(segment.layers)
   }
 

@@ -16,6 +16,8 @@ export interface VolumeDependencies {
    * that can connect to them.
    */
   newKey?(): string
+  /** The default of `WriterOptions.recordFormat`. */
+  readonly recordFormat?: () => number
   /** Calls back at the end of the current turn of the event loop. */
   defer(callback: () => void): void
   /** Resolves after a time. */

@@ -109,7 +109,9 @@ export class BlockCache {
     }
     this.put(block, bytes, lsn, vdl)
     if (this.#sequentialMax >= this.#blocksMax) return
-    this.#sequential[this.#sequentialAt] = { block, slot: this.#blocks.get(block) as Slot, lsn }
+    const slot = this.#blocks.get(block) as Slot
+    slot.used = false
+    this.#sequential[this.#sequentialAt] = { block, slot, lsn }
     this.#sequentialAt = (this.#sequentialAt + 1) % this.#sequentialMax
   }
 

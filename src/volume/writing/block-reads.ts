@@ -154,12 +154,29 @@ export class BlockReads {
 
   /** Loads `count` blocks that will probably be read soon into the cache. */
   prefetch(first: BlockNumber, count: number): void {
-    if (!this.#dependencies.isOpen()) return
+    for (const [from, length] of this.#uncached(first, count)) this.#pending.read(from, length)
+  }
+
+  /** Implements `VolumeWriter.loadForDeltas`. */
+  loadForDeltas(first: BlockNumber, count: number): Promise<void> | undefined {
+    const requests = this.#uncached(first, count)
+    if (requests.length === 0) return undefined
+    const end = new RunEnd(requests.reduce((sum, [, length]) => sum + length, 0))
+    const listener: ReadListener = (block) => {
+      // Marks it as used, or a scan could replace it before the write.
+      this.#dependencies.cache.get(block)
+      end.done()
+    }
+    for (const [from, length] of requests) this.#pending.read(from, length, listener)
+    return end.promise
+  }
+
+  /** Returns the requests that bring blocks into the cache. */
+  #uncached(first: BlockNumber, count: number): (readonly [BlockNumber, number])[] {
+    if (!this.#dependencies.isOpen()) return []
     const missing: number[] = []
     for (let i = 0; i < count; i++) if (this.#readLocal(blockNumber(first + i), count) === undefined) missing.push(i)
-    for (const [from, length] of this.#requests(first, missing)) {
-      if (this.#isStored(from)) this.#pending.read(from, length)
-    }
+    return missing.length === 0 ? [] : [...this.#requests(first, missing)].filter(([from]) => this.#isStored(from))
   }
 
   /** Divides blocks into requests: neighbours in the same group. @param missing positions after `first`, ascending */

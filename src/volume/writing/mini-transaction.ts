@@ -7,9 +7,11 @@
 import { diff, GRANULE_BYTES } from '../../protocol/delta.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { CONTROL_BLOCK, type Lsn, ZERO_LSN } from '../../protocol/lsn.ts'
+import { diffWithMoves } from '../../protocol/moves.ts'
 import {
   controlPayload,
   FLAG_COMPRESSED,
+  FLAG_MOVES,
   FLAG_SPARSE,
   PAYLOAD_BYTES_MAX,
   RECORD_HEADER_BYTES,
@@ -58,15 +60,26 @@ function looksFull(block: Uint8Array): boolean {
   return true
 }
 
+/** Ranges up to this part of a block are kept: they are faster to find and to apply, and moves could save little. */
+const RANGES_PART_MAX = 1 / 32
+
+/** A block that ends in zeros is usually the end of a log. Nothing moves there, and a commit waits for it. */
+export function isBeingFilled(block: Uint8Array): boolean {
+  for (let at = block.length - GRANULE_BYTES; at < block.length; at++) if (block[at] !== 0) return false
+  return true
+}
+
 export class MiniTransaction {
   readonly #blockBytes: number
   readonly #compressBytesMin: number
   readonly #precompressed: Precompressed | undefined
+  readonly #allowsMoves: boolean
   readonly #placed: PlacedRecord[] = []
   #bytes = 0
 
   /** @param compressBytesMin payloads of at least this size are compressed where that saves enough */
-  constructor(blockBytes: number, compressBytesMin: number, precompressed?: Precompressed) {
+  constructor(blockBytes: number, compressBytesMin: number, precompressed?: Precompressed, allowsMoves = false) {
+    this.#allowsMoves = allowsMoves
     this.#precompressed = precompressed
     this.#blockBytes = blockBytes
     this.#compressBytesMin = compressBytesMin
@@ -107,19 +120,25 @@ export class MiniTransaction {
   ): number {
     const offset = this.#begin(target, this.#blockBytes)
     const from = offset + RECORD_HEADER_BYTES
-    const ranges = target.builder.bytes.subarray(from, from + Math.floor(this.#blockBytes * DELTA_PART_MAX))
+    const out = target.builder.bytes.subarray(from, from + Math.floor(this.#blockBytes * DELTA_PART_MAX))
     // Version 0 means that the block was never written: a sparse FULL record contains all of its content.
     const known = before !== undefined && before.lsn > ZERO_LSN ? before : undefined
     const isWhole = known === undefined && next.length >= this.#compressBytesMin && looksFull(next)
-    const length = isWhole ? -1 : diff(known?.bytes ?? ZEROS, next, ranges)
-    if (known !== undefined && length === 0) return -1
+    const mayMove = known !== undefined && this.#allowsMoves && !isBeingFilled(known.bytes)
+    const rangesBytes = isWhole
+      ? -1
+      : diff(known?.bytes ?? ZEROS, next, mayMove ? out.subarray(0, next.length * RANGES_PART_MAX) : out)
+    if (known !== undefined && rangesBytes === 0) return -1
+    const hasMoves = mayMove && rangesBytes < 0
+    const length = hasMoves ? diffWithMoves(known.bytes, next, out) : rangesBytes
     const prevBlock = known?.lsn ?? ZERO_LSN
-    const payload = length < 0 ? next : ranges.subarray(0, length)
+    const payload = length < 0 ? next : out.subarray(0, length)
     const compressedBytes = payload.length < this.#compressBytesMin ? -1 : this.#compress(target, payload, from)
     const isCompressed = compressedBytes >= 0
     if (!isCompressed && length < 0) target.builder.bytes.set(next, from)
     const isDelta = known !== undefined && length >= 0
-    const flags = (isDelta || length < 0 ? 0 : FLAG_SPARSE) | (isCompressed ? FLAG_COMPRESSED : 0)
+    const encoding = length < 0 ? 0 : hasMoves ? FLAG_MOVES : isDelta ? 0 : FLAG_SPARSE
+    const flags = encoding | (isCompressed ? FLAG_COMPRESSED : 0)
     const kind = isDelta ? RecordKind.DELTA : RecordKind.FULL
     this.#end(target, offset, isCompressed ? compressedBytes : payload.length, { kind, flags, block, prevBlock })
     return this.#placed.length - 1

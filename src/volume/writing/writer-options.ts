@@ -1,4 +1,6 @@
 /** Settings of a volume's writer. */
+import { COMPRESS_BYTES_MIN } from '../../protocol/compression.ts'
+import { FIRST_RECORD_FORMAT } from '../../protocol/record.ts'
 import type { Precompressed } from './mini-transaction.ts'
 
 export interface WriterOptions {
@@ -15,11 +17,10 @@ export interface WriterOptions {
    * they would only take processor time and flushes of the disk from the others.
    */
   readonly holdsBackSurplus: boolean
-  /**
-   * Changes of at least this size are compressed. Compressing smaller ones costs the writer more than the six copies
-   * save: 2 to 3 us for 1 KiB, 8 to 30 us for a block.
-   */
+  /** Changes of at least this size are compressed. */
   readonly compressBytesMin: number
+  /** Returns the newest record format that every reader of the log knows. */
+  readonly recordFormat: () => number
   /** Saves the writer the compression of some whole blocks. */
   readonly precompressed?: Precompressed | undefined
   /** Writes wait while a write quorum would need longer than this to apply its log. */
@@ -35,7 +36,8 @@ export const DEFAULT_WRITER_OPTIONS: WriterOptions = {
   // Large enough that the cost per frame is negligible, small enough that nodes can write while the next one is sent.
   frameBytes: 256 * 1024,
   holdsBackSurplus: false,
-  compressBytesMin: 1024,
+  compressBytesMin: COMPRESS_BYTES_MIN,
+  recordFormat: () => FIRST_RECORD_FORMAT,
   applyDelayMsMax: 1000,
   readTriesMax: 100,
 }

@@ -16,13 +16,14 @@ import { Durability, LSN_ALLOCATION_LIMIT_BYTES } from '../../protocol/durabilit
 import { invariant, VolumeError } from '../../protocol/errors.ts'
 import { type BlockNumber, type GroupIndex, groupIndex, type Lsn, maxLsn } from '../../protocol/lsn.ts'
 import type { Ack } from '../../protocol/message.ts'
+import { FIRST_RECORD_FORMAT } from '../../protocol/record.ts'
 import type { AckListener } from '../nodes/node-client.ts'
 import type { TakeBlock } from '../reading/read-blocks.ts'
 import { aligned, type Change, checkChanges } from '../records/change.ts'
 import { untilAnswered } from '../registry/registry-absence.ts'
 import { BlockCache } from './block-cache.ts'
 import { BlockReads } from './block-reads.ts'
-import { MiniTransaction } from './mini-transaction.ts'
+import { isBeingFilled, MiniTransaction } from './mini-transaction.ts'
 import { Replication } from './replication.ts'
 import { TrimmedRanges } from './trimmed-ranges.ts'
 import { VdlAnnouncer } from './vdl-announcer.ts'
@@ -262,7 +263,13 @@ export class VolumeWriter implements AckListener {
     if (wait !== undefined) return wait
     onAccepted?.()
     const { blockBytes, blocksPerGroup } = this.#volume
-    const transaction = new MiniTransaction(blockBytes, this.options.compressBytesMin, this.options.precompressed)
+    const { compressBytesMin, precompressed, recordFormat } = this.options
+    const transaction = new MiniTransaction(
+      blockBytes,
+      compressBytesMin,
+      precompressed,
+      recordFormat() > FIRST_RECORD_FORMAT,
+    )
     const trimmed: { readonly first: number; readonly end: number }[] = []
     /** Updates in the order of the changes: when a block is written and trimmed, the later change counts. */
     const cacheUpdates: ((cpl: Lsn) => void)[] = []
@@ -287,7 +294,9 @@ export class VolumeWriter implements AckListener {
       const before = isTrimmed ? undefined : this.#cache.get(change.block)
       const record = transaction.write(target, change.block % blocksPerGroup, bytes, before)
       if (record >= 0) {
-        const isSequential = before === undefined && changes.length >= SEQUENTIAL_BLOCKS_MIN
+        // The full blocks of an engine's log would otherwise displace pages.
+        const isCompleted = (before === undefined || isBeingFilled(before.bytes)) && !isBeingFilled(bytes)
+        const isSequential = isCompleted || (before === undefined && changes.length >= SEQUENTIAL_BLOCKS_MIN)
         cacheUpdates.push(() => this.#cacheBlock(change.block, bytes, transaction.lsnOf(record), isSequential))
       }
       this.stats.userBytes += bytes.length
@@ -420,6 +429,14 @@ export class VolumeWriter implements AckListener {
   /** Loads `count` blocks that will probably be read soon into the cache. */
   prefetch(first: BlockNumber, count: number): void {
     this.#reads.prefetch(first, count)
+  }
+
+  /**
+   * Loads blocks that are about to be overwritten into the cache, so that their changes become deltas. It never fails: a block that
+   * cannot be read at the first attempt is written whole.
+   */
+  loadForDeltas(first: BlockNumber, count: number): Promise<void> | undefined {
+    return this.#reads.loadForDeltas(first, count)
   }
 
   // -------------------------------------------------------------- time and end

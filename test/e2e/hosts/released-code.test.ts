@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { it } from 'node:test'
+import { it, type TestContext } from 'node:test'
 import { ENGINE_MAJOR } from '../../../src/records/clusters/dsql-records.ts'
 import type { RegionStatus } from '../../../src/region/status/region-status.ts'
 import { installed } from '../../support/engines/postgres-instance.ts'
@@ -15,9 +15,9 @@ import { unpack } from '../../support/released-homes/archive.ts'
 import { checkOut, historyProblem } from '../../support/released-homes/released-code.ts'
 import { createThreeHosts, homesOf, start } from '../../support/released-homes/three-hosts.ts'
 
-const RELEASE = '747564c3'
+/** The later releases open the homes of the first. */
+const RELEASES = ['747564c3', '5ec3810c'] as const
 const PROCESSORS = ['1', '2']
-const skip = historyProblem(RELEASE) || (await hostsProblem())
 
 const isReady = (status: RegionStatus): boolean =>
   isComplete(status) &&
@@ -50,11 +50,11 @@ async function dsql(host: RegionHost, processor: string, statement: string): Pro
   })
 }
 
-it(`a rolling upgrade from ${RELEASE} loses no row of PostgreSQL or DSQL`, { skip }, async (t) => {
+async function upgradeFrom(release: string, t: TestContext): Promise<void> {
   await installed(ENGINE_MAJOR)
-  using released = checkOut(RELEASE)
+  using released = checkOut(release)
   await using region = await createThreeHosts()
-  unpack('three-hosts', RELEASE, homesOf(region))
+  unpack('three-hosts', RELEASES[0], homesOf(region))
   const first = region.host(1)
   for (const host of region.hosts) host.checkout = released.path
   let dsqlRows = 0
@@ -78,7 +78,8 @@ it(`a rolling upgrade from ${RELEASE} loses no row of PostgreSQL or DSQL`, { ski
   await first.borealis('host', 'backup', join(first.home.root, 'etcd.gz'))
 
   for (const waiting = new Set(region.hosts); waiting.size > 0; ) {
-    const { machines } = await first.statusWhen('all hosts are active, without a warning', isReady)
+    const { machines, recordFormat = 1 } = await first.statusWhen('all hosts are active, without a warning', isReady)
+    assert.equal(recordFormat, 1)
     const manager = region.host(machines.find((each) => each.manager === 'active')?.name)
     const host = [...waiting].find((each) => each !== manager) ?? manager
     waiting.delete(host)
@@ -99,5 +100,20 @@ it(`a rolling upgrade from ${RELEASE} loses no row of PostgreSQL or DSQL`, { ski
     console.log(`${host.machine.name} is upgraded: at most ${Math.round(ledger.longestGapMs)} ms without a commit`)
     ledger.longestGapMs = 0
   }
+  await first.statusWhen('writers use deltas with moves', ({ recordFormat }) => recordFormat === 2)
+  await checkDsql(first)
+  await ledger.progress(...region.hosts)
+  await first.borealis('psql', 'shop', '-c', 'CHECKPOINT')
+  await first.borealis('failover', 'shop')
+  await ledger.progress(...region.hosts)
+  await ledger.check(first)
   await first.borealis('volume', 'check', 'shop')
-})
+}
+
+const problem = await hostsProblem()
+for (const release of RELEASES)
+  it(
+    `a rolling upgrade from ${release} loses no row of PostgreSQL or DSQL`,
+    { skip: historyProblem(release) || problem },
+    (t) => upgradeFrom(release, t),
+  )
