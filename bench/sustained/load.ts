@@ -11,6 +11,7 @@ import type { Side } from './sides.ts'
 
 export const SAMPLE_MS = 2000
 const SETTLE_MS_MAX = 600_000
+const IDLE_BYTES_MAX = 1 << 20
 /** Continuous backup uploads every 10 s. */
 const UPLOAD_MS = 12_000
 
@@ -36,10 +37,15 @@ export function sysbenchOn({ target }: Server, setup: Setup, action: string, loa
   return runSysbench(sysbench, target, action, { script: 'oltp_write_only', clients, tables, rows, options, ...load })
 }
 
-async function settle({ server, store }: Side, { folder }: Setup): Promise<void> {
+async function settle({ server, home, store }: Side, { folder }: Setup): Promise<void> {
   await server.checkpoint()
   if (store !== undefined) await pause(UPLOAD_MS)
-  await waitForBackgroundWork(SETTLE_MS_MAX)
+  // The region's figure lags, and counts the inputs of a merge together with its output.
+  const storedBytes = async () => (await home?.status())?.clusters[0]?.volume.ownBytes ?? 0
+  for (let before = Number.POSITIVE_INFINITY; Math.abs((await storedBytes()) - before) > IDLE_BYTES_MAX; ) {
+    before = await storedBytes()
+    await waitForBackgroundWork(SETTLE_MS_MAX)
+  }
   spawnSync('sync', ['--file-system', folder])
 }
 

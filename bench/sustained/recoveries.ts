@@ -1,4 +1,4 @@
-/** Times the operations that replay log, each at saturation and shortly before a checkpoint ends, until the first write. */
+/** Times the operations that replay log, each right after a load at saturation, and shortly before a checkpoint ends, until the first write. */
 import { pause, until } from '../../test/support/harness/waiting.ts'
 import { instanceProcesses, signalAll } from '../../test/support/region/instance-processes.ts'
 import { type Peak, SAMPLE_MS, sysbenchOn } from './load.ts'
@@ -28,7 +28,6 @@ async function secondsToWrite(operate: () => Promise<Server>): Promise<number> {
 
 async function nearPeak(server: Server, setup: Setup, peak: Peak, operate: () => Promise<Server>) {
   const end = new AbortController()
-  // A crash ends the load too.
   const load = sysbenchOn(server, setup, 'run', { signal: end.signal }).catch(() => {})
   try {
     let replayBytes = 0
@@ -37,6 +36,8 @@ async function nearPeak(server: Server, setup: Setup, peak: Peak, operate: () =>
       const { end, redo } = await server.positions()
       replayBytes = end - redo
     }
+    // Clients would take most of the machine from a clone, which in production has CPUs of its own.
+    end.abort()
     return { replayBytes, seconds: await secondsToWrite(operate) }
   } finally {
     end.abort()

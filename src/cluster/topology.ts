@@ -52,6 +52,7 @@ export const topologyOf = (
       address: { host: instance.address, port: cluster.settings.port },
       zone: instance.zone,
       ...(instance.name === successor && { isSuccessor: true }),
+      ...(report?.promotion === 'possible' && { isPromotable: true }),
     }
   })
 }

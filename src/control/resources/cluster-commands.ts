@@ -11,6 +11,7 @@ import type { ClusterLoopDependencies } from '../../cluster/reconcile/cluster-lo
 import type { ClusterLoops } from '../../cluster/reconcile/cluster-loops.ts'
 import { sendMasterPassword } from '../../cluster/reconcile/cluster-passwords.ts'
 import { recordDecision } from '../../cluster/reconcile/record-decision.ts'
+import { shortenReplay } from '../../cluster/reconcile/requested-checkpoint.ts'
 import { resumeCluster } from '../../cluster/reconcile/resume-cluster.ts'
 import { checkDeletable } from '../../cluster/volumes/cluster-deletion.ts'
 import type { HistoryPoint } from '../../cluster/volumes/history-point.ts'
@@ -175,8 +176,12 @@ export abstract class ClusterCommands extends VisibleResources {
   }
 
   async atRestorePoint<T>(name: string, at: HistoryPoint | number | null, body: (point: BranchPoint) => T): Promise<T> {
-    const record = this.findCluster(name)
+    const source = this.findCluster(name)
     this.requireFeature(name, 'clones')
+    if (at === null) await shortenReplay(this.shared.loopDependencies, source)
+    // It may have been backtracked meanwhile.
+    const record = this.findCluster(name)
+    if (record.resourceId !== source.resourceId) refuse('ClusterState', `DB cluster ${name} was replaced. Try again.`)
     if (record.keyProblem !== undefined) refuse('KeyNotAccessible', record.keyProblem.reason)
     if (!record.hasData) refuse('NotRestorable', `DB cluster ${name} has no data yet.`)
     if (at === null) await this.shared.catchUp(record.volume)

@@ -93,6 +93,8 @@ export interface EngineInstance extends EngineChanges {
   readonly cgroup: Cgroup | undefined
   /** The engine's memory; for a serverless instance, that of its maximum capacity. */
   readonly memoryBytes: number
+  /** The pages that the file server can read ahead of a recovery. Default: none. */
+  readonly readAheadBytesMax?: number
   /** The memory of a serverless instance at its minimum capacity, which its engine starts with; default: it does not scale. */
   readonly minMemoryBytes?: number
   /** Free space that temporary files must leave on the local disk, which storage nodes use as well. */
@@ -141,6 +143,15 @@ export interface ClusterMember {
   readonly zone: string
   /** Set for the reader that would take over in a failover. */
   readonly isSuccessor?: true
+  /** Set for a reader that can be promoted in place. */
+  readonly isPromotable?: true
+}
+
+export interface VolumeSpace {
+  /** The size of all files; null if it is unknown. */
+  readonly bytesUsed: number | null
+  /** Whether tables cannot grow. */
+  readonly isShort: boolean
 }
 
 export type EngineState =
@@ -184,6 +195,8 @@ export interface EngineReport {
   readonly release?: string | undefined
   /** The revision of the `ClientAccess` that the server enforces. Missing while it does not run. */
   readonly accessRevision?: number | undefined
+  /** The log that a recovery would replay, if there is so much that `checkpoint` takes less time. */
+  readonly longReplay?: { readonly from: number; readonly to: number } | undefined
   /** Missing until a writer has detached a copy (`EngineInstance.origin`). */
   readonly detached?: Detached | undefined
   /** Missing unless the server of a multi-master cluster runs. */
@@ -275,6 +288,9 @@ export interface DatabaseEngine {
   setMembers(members: readonly ClusterMember[]): Promise<void>
   /** The oldest log file in the volume, and a count of the copies, while log files are copied (`EngineEvents.copyLog`). */
   setOldestLog?(file: string | null, copies: number): void
+  /** @see EngineReport.longReplay */
+  checkpoint?(): Promise<void>
+  setVolumeSpace?(space: VolumeSpace): void
   answerSqlRequest(id: string, answer: SqlAnswer): void
   /** Waits for an execution of each statement, if the engine's samples lack values. null: it has not run meanwhile. */
   captureExecutions?(wanted: readonly WantedStatement[]): Promise<readonly (Execution | null)[]>

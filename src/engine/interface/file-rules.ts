@@ -19,6 +19,8 @@ export interface FileRule {
   readonly growthIsLimited: boolean
   /** Whether each write waits for the write quorum, however the file was opened. Default: no. */
   readonly writeIsDurable?: boolean
+  /** Whether writes change little of what they overwrite, as in tables but not in logs. Default: no. */
+  readonly isUpdatedInPlace?: boolean
 }
 
 /** Whether bytes are a page that the engine has written at this offset, and no mixture of two. */
@@ -70,8 +72,11 @@ export interface CopiedLog {
 export interface PromotionRules {
   /** @param files of a volume whose writer was fenced @throws EngineError `WrongState` with the condition that is not met */
   plan(files: DataFiles, reader: DataFiles): Promise<PromotionPlan>
-  /** Whether a writer's recovery or promotion still awaits its checkpoint. A reader that starts now cannot be promoted in place. */
-  isRecovering(files: DataFiles): Promise<boolean>
+  /**
+   * Tells whether a writer's recovery or promotion still awaits its checkpoint. A reader that starts now cannot be promoted in place.
+   * @returns about how many bytes of log that checkpoint has to cover; 0 if none is awaited
+   */
+  recoveringBytes(files: DataFiles): Promise<number>
   /** Whether a file is a part of the log. Processes that have started in a reader may not sync it. */
   isLog(path: string): boolean
 }

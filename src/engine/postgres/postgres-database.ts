@@ -21,6 +21,7 @@ import type {
   EnginePromotion,
   EngineReport,
   EngineState,
+  VolumeSpace,
 } from '../interface/database-engine.ts'
 import { EngineError } from '../interface/engine-error.ts'
 import type { ReplicationStall } from '../interface/fault-request.ts'
@@ -62,10 +63,12 @@ import { hasUnprotectedWorkers, protectWorkers } from './process/worker-protecti
 import { PostgresGlobal } from './replication/global-database.ts'
 import { ensureMaster, ensureReplicationRole, protectServerRoles } from './roles/roles.ts'
 import type { Query } from './sql/session.ts'
+import { CheckpointPacer } from './supervision/checkpoint-pacer.ts'
 import { NO_FIGURES, StartWatch } from './supervision/engine-watch.ts'
 import { IamUsers } from './supervision/iam-users.ts'
 import { PostgresMemory } from './supervision/postgres-memory.ts'
 import { RunningEngine } from './supervision/running-engine.ts'
+import { sampleWrites } from './supervision/write-sample.ts'
 import { SqlRequests } from './surface/sql-requests.ts'
 import { completeStatistics } from './upgrade/collect-statistics.ts'
 import { completeUpgrade } from './upgrade/complete-upgrade.ts'
@@ -130,6 +133,9 @@ export class PostgresDatabase implements DatabaseEngine {
   #starting: StartWatch | undefined
   /** Set while the engine answers queries. */
   #running: RunningEngine | undefined
+  /** Set while a writer runs. */
+  #pacer: CheckpointPacer | undefined
+  #space: VolumeSpace = { bytesUsed: null, isShort: false }
   /** Open from before a start until the engine has ended. */
   #requests: SqlRequests | undefined
   #members: readonly ClusterMember[] = []
@@ -207,6 +213,8 @@ export class PostgresDatabase implements DatabaseEngine {
     if (this.#starting === undefined) this.#requests?.close()
     this.#mapsTimeline = undefined
     this.#access.onEnded()
+    this.#pacer?.stop()
+    this.#pacer = undefined
     this.#running?.stop()
     this.#running = undefined
     this.#watchIamUsers()
@@ -233,6 +241,7 @@ export class PostgresDatabase implements DatabaseEngine {
       sqlRequests: this.#requests?.waiting ?? [],
       detached: this.#detached,
       accessRevision: this.#access.revision,
+      longReplay: this.#pacer?.longReplay,
     }
   }
 
@@ -287,7 +296,8 @@ export class PostgresDatabase implements DatabaseEngine {
       isDisposable,
       tearsPages,
     }
-    if (role === 'writer') return { ...configuration, holdsCommits: this.global.holdsCommits }
+    if (role === 'writer')
+      return { ...configuration, holdsCommits: this.global.holdsCommits, checkpointBytes: this.#pacer?.distanceBytes }
     return {
       ...configuration,
       primary: this.#primary,
@@ -399,6 +409,7 @@ export class PostgresDatabase implements DatabaseEngine {
       managesCache: () => managesCache(this.#parameters()) && this.memory.serverless === undefined,
     })
     this.#running.setMembers(this.#members)
+    if (role === 'writer') this.#pacer = this.#paceCheckpoints()
     this.#watchIamUsers()
     // Later starts need not wait, as the functions are part of the data.
     if (this.#isNew) await this.#running.hasFunctions
@@ -406,6 +417,25 @@ export class PostgresDatabase implements DatabaseEngine {
       completeStatistics(paths.data, socket).catch((error: unknown) =>
         this.#events.onError('statistics after an upgrade', error),
       )
+  }
+
+  #paceCheckpoints(): CheckpointPacer {
+    return new CheckpointPacer({
+      readAheadBytesMax: this.#instance.readAheadBytesMax ?? 0,
+      bytesUsed: () => this.#space.bytesUsed,
+      walLsn: () => this.#running?.figures.walLsn ?? null,
+      allowsLongReplay: (needsRestart) => this.#allowsLongReplay(needsRestart),
+      sample: () => this.#server.session((query) => sampleWrites(query, this.#server.version.major)),
+      checkpoint: () => this.#server.checkpoint(),
+      reconfigure: () => this.#reconfigure(),
+    })
+  }
+
+  #allowsLongReplay(needsRestart: boolean): boolean {
+    // The checkpoint after a recovery must fit into the reserve of a full disk.
+    if ('max_wal_size' in this.#parameters() || this.#space.isShort || this.global.isMember) return false
+    const readers = this.#members.filter(({ role }) => role === 'reader')
+    return readers.length === 0 || (!needsRestart && readers.some((each) => each.isSuccessor && each.isPromotable))
   }
 
   async #startServer(writable: Promise<void> | undefined): Promise<void> {
@@ -579,6 +609,14 @@ export class PostgresDatabase implements DatabaseEngine {
     this.#members = members
     this.#running?.setMembers(members)
     await Promise.all([this.#topology.write(members), isRenamed && this.#reconfigure()])
+  }
+
+  async checkpoint(): Promise<void> {
+    await this.#pacer?.checkpoint()
+  }
+
+  setVolumeSpace(space: VolumeSpace): void {
+    this.#space = space
   }
 
   setOldestLog(file: string | null, copies: number): void {

@@ -47,6 +47,7 @@ export class EngineFiles implements FileOperations {
   /** Files and folders whose fsync need not wait for durability, only for the order of writes. */
   readonly #ordered = new Set<Ino>()
   readonly #durablyWritten = new Set<Ino>()
+  readonly #updatedInPlace = new Set<Ino>()
   /** Files that must not grow while the volume is short of space. */
   readonly #limited = new Set<Ino>()
   /** Files that were created during the present shortage of space; undefined while there is none. */
@@ -96,7 +97,8 @@ export class EngineFiles implements FileOperations {
       add: (request, write) => workers.add(request, this.#pageChecks.get(request.file)?.path, write),
       whenWritten: (file) => workers.whenWritten(file),
     }
-    return new HeldPages({ ...options, files: this.#files, isWhole, queue })
+    const files = { read: this.read.bind(this), write: this.#store.bind(this) }
+    return new HeldPages({ ...options, files, isWhole, queue })
   }
 
   /**
@@ -135,6 +137,7 @@ export class EngineFiles implements FileOperations {
     this.#pageChecks.delete(ino)
     this.#ordered.delete(ino)
     this.#durablyWritten.delete(ino)
+    this.#updatedInPlace.delete(ino)
     this.#limited.delete(ino)
     this.#folders.delete(ino)
     const folder = this.#folders.get(parent)
@@ -144,12 +147,16 @@ export class EngineFiles implements FileOperations {
     const type = mode & FileType.MASK
     const kind = type === FileType.DIRECTORY ? 'folder' : type === FileType.REGULAR ? 'file' : 'other'
     if (kind === 'folder') this.#folders.set(ino, path)
-    const { pageBytes, syncIsDurable, growthIsLimited, writeIsDurable } = this.#rules.ruleOf(path, kind)
+    const { pageBytes, syncIsDurable, growthIsLimited, writeIsDurable, isUpdatedInPlace } = this.#rules.ruleOf(
+      path,
+      kind,
+    )
     if (pageBytes !== undefined) this.#pageBytes.set(ino, pageBytes)
     const check = pageBytes === undefined ? undefined : this.#rules.pageCheckOf?.(path)
     if (check !== undefined) this.#pageChecks.set(ino, { path, check })
     if (!syncIsDurable) this.#ordered.add(ino)
     if (writeIsDurable) this.#durablyWritten.add(ino)
+    if (isUpdatedInPlace) this.#updatedInPlace.add(ino)
     if (growthIsLimited) this.#limited.add(ino)
     return attributes
   }
@@ -243,8 +250,12 @@ export class EngineFiles implements FileOperations {
   }
 
   write(target: Ino, offset: number, bytes: Uint8Array, onAccepted?: () => void): Eventual<number> {
-    if (!this.#isLimited(target, offset + bytes.length)) return this.#files.write(target, offset, bytes, onAccepted)
-    return andThen(this.#checkGrowth(), () => this.#files.write(target, offset, bytes, onAccepted))
+    if (!this.#isLimited(target, offset + bytes.length)) return this.#store(target, offset, bytes, onAccepted)
+    return andThen(this.#checkGrowth(), () => this.#store(target, offset, bytes, onAccepted))
+  }
+
+  #store(target: Ino, offset: number, bytes: Uint8Array, onAccepted?: () => void): Eventual<number> {
+    return this.#files.write(target, offset, bytes, onAccepted, this.#updatedInPlace.has(target))
   }
 
   copyRange(source: Ino, offset: number, target: Ino, targetOffset: number, length: number): Eventual<number> {

@@ -231,6 +231,7 @@ export class FileServer {
       readPoint: readPoint === undefined ? undefined : lsn(readPoint),
       folder,
       cacheBytes,
+      onStorageResponse: () => this.#watch?.noteResponse(performance.now()),
       scanBytesMax: cachesPages ? SCAN_BYTES_MAX : Number.POSITIVE_INFINITY,
       scratch: scratchOf(scratch, scratchBytesMax, keys?.scratch),
       left,
@@ -343,7 +344,8 @@ export class FileServer {
     this.#serve({ ...turn, generation: turn.generation + 1 }, settings, { cachesPages: settings.cachesPages })
     for (const name of changedNames) await forgetName(turn.fd, name)
     this.#report()
-    return `${pages} pages are copied, and ${deferred.size} files follow with the first checkpoint`
+    const count = pages.values().reduce((sum, each) => sum + each.count, 0)
+    return `${count} pages and ${deferred.size} files follow with the first checkpoint`
   }
 
   // -------------------------------------------------------------- reports
@@ -359,7 +361,8 @@ export class FileServer {
     const hasLease = this.#renewals?.isOn ?? false
     const pageCache = this.#mount?.server.pageCache ?? null
     const awaitsCheckpoint = this.#promoted?.shown.firstCheckpoint !== undefined
-    const served = { figures, overlayBytes, rebuild, rebuildWhen, pageCache, awaitsCheckpoint }
+    const isShortOfSpace = this.#served?.files.isShortOfSpace ?? false
+    const served = { figures, overlayBytes, rebuild, rebuildWhen, pageCache, awaitsCheckpoint, isShortOfSpace }
     void this.#send({ report: { storage: this.#storage, ...served, ...copied, hasLease } })
   }
 

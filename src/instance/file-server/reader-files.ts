@@ -37,8 +37,11 @@ import { UsedBytes } from './used-bytes.ts'
 
 /** The pause between attempts to open a volume that has no database yet, or whose nodes do not answer. */
 const OPEN_RETRY_MS = 250
-/** The wait for `PromotionRules.isRecovering`, which usually ends within a second. Serving reads matters more after this time. */
-const RECOVERY_MS_MAX = 10_000
+/**
+ * The wait for a writer's first checkpoint (`PromotionRules.recoveringBytes`), after which serving reads matters more. A reader
+ * needs about as long to replay that log itself.
+ */
+const checkpointMsMax = (logBytes: number): number => Math.min(Math.max(10_000, (logBytes / 2 ** 20) * 600), 90_000)
 /** The pause between attempts to read a block that no copy returns. */
 const READ_RETRY_MS = 100
 /** The interval between checks, in which an engine cannot write more than the disk's reserve. */
@@ -75,14 +78,18 @@ async function openRestoring({ fleet: { volumes }, volume }: ServedVolume): Prom
 async function openView(served: ServedVolume): Promise<ReaderView> {
   const { fleet, volume, readPoint, rules, left, isWanted } = served
   const at = readPointOf(left) ?? readPoint
-  const lateMs = performance.now() + RECOVERY_MS_MAX
+  const startedMs = performance.now()
   for (;;) {
     try {
       const restoring = at === undefined ? await openRestoring(served) : undefined
       const view = restoring ?? (await fleet.volumes.view(volume, at, { isFixed: true }))
       const files = await findDatabase(view, rules)
-      const mayWait = at === undefined && restoring === undefined && performance.now() < lateMs
-      if (files !== undefined && !(mayWait && (await rules.promotion?.isRecovering(files)))) return view
+      if (files !== undefined) {
+        const mayWait = at === undefined && restoring === undefined
+        const logBytes = (mayWait && (await rules.promotion?.recoveringBytes(files))) || 0
+        if (logBytes === 0 || performance.now() - startedMs >= checkpointMsMax(logBytes)) return view
+        served.onStorageResponse?.()
+      }
       await view.close()
     } catch (error) {
       if (!isRetryable(error)) throw error

@@ -18,6 +18,10 @@ export class StorageWatch {
     this.#movedAtMs = nowMs
   }
 
+  noteResponse(nowMs: number): void {
+    this.#movedAtMs = nowMs
+  }
+
   /** Call this a few times a second. @param writer undefined while the volume is being opened */
   check(writer: Durability | undefined, nowMs: number): StorageState {
     if (writer !== undefined && (writer.unackedBytes === 0 || writer.vdl !== this.#vdl)) {

@@ -24,6 +24,8 @@ export type InstanceCommand =
   | { readonly do: 'stop'; readonly handsOver?: boolean }
   /** Replaces the file server by one with the code that is on disk now. */
   | { readonly do: 'replace' }
+  /** Requests a checkpoint from a writer that reports `longReplay`. */
+  | { readonly do: 'checkpoint' }
   /** Makes a reader replicate from another writer, without a restart. */
   | { readonly do: 'follow'; readonly primary: Address | null }
   /** Makes a reader the writer, without a restart. Its report has the new run when that is done. */
@@ -77,6 +79,7 @@ export const answerRequest = (id: string, answer: SqlAnswer): InstanceCommand =>
 const COMMANDS = [
   'stop',
   'replace',
+  'checkpoint',
   'follow',
   'promote',
   'configure',
@@ -112,6 +115,7 @@ export function parseCommand(raw: unknown): InstanceCommand {
     case 'stop':
       return record(raw, path).handsOver === true ? { do: what, handsOver: true } : { do: what }
     case 'replace':
+    case 'checkpoint':
       return { do: what }
     case 'follow': {
       const { primary } = fields(raw, path, ['do', 'primary'])

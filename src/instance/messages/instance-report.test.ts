@@ -68,6 +68,7 @@ describe('the report of an instance', () => {
         figures: { epoch: 3, vdl: 2 ** 40, bytesUsed: 8192 },
         overlayBytes: 16_384,
         awaitsCheckpoint: false,
+        isShortOfSpace: false,
         rebuild: 'there is no room',
         rebuildWhen: 'in-turn',
         oldestWal: null,

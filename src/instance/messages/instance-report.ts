@@ -102,6 +102,7 @@ export interface InstanceReport {
   readonly holdsCommits?: boolean | null
   /** `EngineReport.accessRevision`, or null. Missing if the instance or its agent is of a version that is always open. */
   readonly accessRevision?: number | null
+  readonly longReplay?: EngineReport['longReplay']
   /** `certificateId` of the certificate that the engine has loaded at the latest command `configure`; missing before one. */
   readonly certificateId?: string
   /** null for a provisioned instance. */
@@ -194,6 +195,7 @@ export function reportOf(state: InstanceState, status: InstanceStatus): Instance
     login,
     holdsCommits: status.holdsCommits ?? false,
     accessRevision: engine?.accessRevision ?? null,
+    ...(engine?.longReplay && { longReplay: engine.longReplay }),
     capacity: status.capacity ?? null,
     ...(status.certificateId && { certificateId: status.certificateId }),
     ...(status.isolation && { isolation: status.isolation }),
@@ -239,7 +241,7 @@ export function parseReport(line: string): InstanceReport | undefined {
 /** Fields that another version does not send are null. @returns undefined for anything that is not a report */
 export function readReport(raw: unknown): InstanceReport | undefined {
   if (!isRecord(raw)) return undefined
-  const { state } = raw
+  const { state, longReplay } = raw
   if (typeof state !== 'string' || !isInstanceState(state)) return undefined
   const replacements = isRecord(raw.replacements) ? raw.replacements : {}
   const detached = readDetached(raw.detached)
@@ -291,6 +293,9 @@ export function readReport(raw: unknown): InstanceReport | undefined {
     capacity: readCapacity(raw.capacity),
     ...(typeof raw.certificateId === 'string' && { certificateId: raw.certificateId }),
     ...(promotion && { promotion }),
+    ...(isRecord(longReplay) && {
+      longReplay: { from: numberOrNull(longReplay.from) ?? 0, to: numberOrNull(longReplay.to) ?? 0 },
+    }),
     ...(detached && { detached }),
     ...(isRecord(raw.isolation) && { isolation: { problem: textOrNull(raw.isolation.problem) } }),
     ...(isRecord(raw.group) && { group: readGroupReport(raw.group) }),

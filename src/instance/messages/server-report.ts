@@ -39,6 +39,8 @@ export interface FileServerReport {
   readonly pageCache: PageCacheMode | null
   /** Set from a promotion in place to the end of the first checkpoint: the volume does not have all files yet. */
   readonly awaitsCheckpoint: boolean
+  /** Whether tables cannot grow, because the storage nodes have too little space. */
+  readonly isShortOfSpace: boolean
 }
 
 export const INITIAL_REPORT: FileServerReport = {
@@ -52,6 +54,7 @@ export const INITIAL_REPORT: FileServerReport = {
   hasLease: false,
   pageCache: null,
   awaitsCheckpoint: false,
+  isShortOfSpace: false,
 }
 
 /** The steps of a promotion in place that the file server takes, one after the other. */

@@ -373,6 +373,8 @@ export class Instance {
       // A file server of an earlier version may omit fields.
       this.#files = { ...INITIAL_REPORT, ...message.report, pageCache: message.report.pageCache ?? pageCache }
       this.#engine?.setOldestLog?.(this.#files.oldestWal, this.#files.logCopies)
+      const { figures, isShortOfSpace } = this.#files
+      this.#engine?.setVolumeSpace?.({ bytesUsed: figures?.bytesUsed ?? null, isShort: isShortOfSpace })
       this.#updateLease()
       if (this.#files.storage !== storage || this.#files.rebuild !== rebuild) this.#sendReport()
     }
@@ -455,6 +457,9 @@ export class Instance {
         return this.stop()
       case 'replace':
         return this.replaceServer()
+      case 'checkpoint':
+        await this.#engine?.checkpoint?.()
+        return this.#sendReport()
       case 'follow':
         if (this.#promotion === undefined) await this.#engine?.follow(command.primary)
         return this.#sendReport()

@@ -32,7 +32,8 @@ const PREFIX = 'past--'
 const SERVERS_MAX = 16
 /** The space for configuration, log files and what the recovery writes. */
 const FREE_BYTES_MIN = 64 << 20
-const START_MS_MAX = 120_000
+/** A small server replays the checkpoint interval of a large, busy writer slowly. */
+const START_MS_MAX = 600_000
 const CHECK_MS = 250
 const ADDRESSES_TRIED = 5
 

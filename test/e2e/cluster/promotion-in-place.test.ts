@@ -75,7 +75,7 @@ describe('promotion in place', { skip }, () => {
     dropHalfPages(join(dataDirectoryOf(cluster.folderOf(reader)), `${accounts?.path}`))
     const { next, log } = await failOver(writer, reader)
     assert.equal(next.enginePid, reader.enginePid, log)
-    assert.match(log, /^[1-9]\d+ pages are copied, and ([2-9]|\d\d+) files follow/m)
+    assert.match(log, /^[1-9]\d+ pages and ([2-9]|\d\d+) files follow/m)
 
     // Values that need no WAL record would be returned again after a crash.
     assert.deepEqual(await cluster.query(next, 'SELECT last_value::int, log_cnt::int FROM numbers'), [

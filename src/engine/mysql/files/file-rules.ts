@@ -26,6 +26,7 @@ export const MYSQL_FILES: FileRules = {
     pageBytes: undefined,
     syncIsDurable: BINARY_LOG_FILE.test(path),
     growthIsLimited: type === 'file' && USER_TABLE.test(path),
+    isUpdatedInPlace: type === 'file' && path.endsWith('.ibd'),
   }),
 
   isDatabase: (names) => names.includes(DATABASE_FILE) && !names.includes(UNFINISHED),

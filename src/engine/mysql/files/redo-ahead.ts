@@ -3,6 +3,7 @@
  * before it reads the first page, and then sends a request for each. This reads them meanwhile, with neighbours in one request.
  */
 import { setTimeout as pause } from 'node:timers/promises'
+import { readRuns, runsOf } from '../../files/page-runs.ts'
 import type { DataFile, DataFiles } from '../../interface/file-rules.ts'
 import { sampleLog } from './redo-log.ts'
 
@@ -18,15 +19,6 @@ const TABLESPACE_FILE = /^(?:ibdata1|undo_\d+|.+\.ib[du])$/
 const HEADER = { space: 38, flags: 54, end: 58 } as const
 /** Limits the first pages that are read to find the numbers of tablespaces. */
 const TABLESPACES_MAX = 500
-
-/** Pages between two that are needed are read, too: they cost less than another request, and the sample may have missed them. */
-const GAP_PAGES_MAX = 2
-const RUN_PAGES_MAX = 16
-
-interface Run {
-  readonly first: number
-  count: number
-}
 
 function tablespacePaths(files: DataFiles): string[] {
   const names = (files.names('') ?? []).filter((name) => !name.startsWith('.'))
@@ -48,17 +40,6 @@ async function findTablespaces(files: DataFiles): Promise<ReadonlyMap<number, Da
   return found
 }
 
-function runsOf(pages: Iterable<number>): Run[] {
-  const runs: Run[] = []
-  for (const page of Uint32Array.from(pages).sort()) {
-    const last = runs.at(-1)
-    const count = page + 1 - (last?.first ?? 0)
-    if (last !== undefined && count <= Math.min(RUN_PAGES_MAX, last.count + GAP_PAGES_MAX + 1)) last.count = count
-    else runs.push({ first: page, count: 1 })
-  }
-  return runs
-}
-
 export async function readAheadOfRecovery(files: DataFiles, bytesMax: number): Promise<void> {
   await pause(START_MS)
   const pagesBySpace = new Map<number, Set<number>>()
@@ -70,13 +51,8 @@ export async function readAheadOfRecovery(files: DataFiles, bytesMax: number): P
   }
   if (pagesBySpace.size === 0) return
 
-  const unused = new Uint8Array(RUN_PAGES_MAX * PAGE_BYTES)
-  for (const [space, file] of await findTablespaces(files)) {
-    // One at a time, so that MySQL's own reads get through.
-    for (const { first, count } of runsOf(pagesBySpace.get(space) ?? [])) {
-      bytes += count * PAGE_BYTES
-      if (bytes > bytesMax) return
-      await file.read(first * PAGE_BYTES, unused.subarray(0, count * PAGE_BYTES))
-    }
-  }
+  const tablespaces = [...(await findTablespaces(files))]
+  const runs = tablespaces.flatMap(([space, file]) => runsOf(file, pagesBySpace.get(space) ?? [], PAGE_BYTES))
+  // One at a time, as MySQL reads its log meanwhile.
+  await readRuns(runs, bytesMax - bytes, PAGE_BYTES)
 }

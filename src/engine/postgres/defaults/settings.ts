@@ -9,6 +9,7 @@
 import type { Setting } from '../../parameters/setting.ts'
 import { LOG_LINE_PREFIX } from '../logs/logged-names.ts'
 import type { Major } from '../versions/versions.ts'
+import { DISTANCE_BYTES_MIN, timeoutSeconds } from './checkpoint-distance.ts'
 
 /** The memory of a serverless instance: at its minimum capacity, and at the present one. */
 export interface ServerlessMemory {
@@ -28,6 +29,8 @@ export interface SettingsOptions {
   readonly slotWalBytesMax?: number | undefined
   /** The size of WAL files; default: that of new databases. */
   readonly walFileBytes?: number | undefined
+  /** The WAL between two checkpoints of a writer; default: the minimum. */
+  readonly checkpointBytes?: number | undefined
   readonly isStandby?: boolean
   /** Whether the server starts with a recovery from a crash. */
   readonly isRecovering?: boolean
@@ -73,21 +76,18 @@ export const connectionsMax = ({ memoryBytes }: SettingsOptions): number =>
 export const WAL_FILE_MIB = 4
 /** `max_wal_size` must be at least two files. */
 const FILES_MIN = 2
-/** The amount of WAL between two checkpoints. */
-const CHECKPOINT_BYTES = 4 * MIB
 /** `max_wal_size` also includes the WAL that is written during a checkpoint, so it depends on this. */
 const COMPLETION_TARGET = 0.5
 
-/**
- * Frequent checkpoints make recovery short, because it reads every page that has changed since the last one. Without full-page
- * writes, a checkpoint costs little more than its page writes. More frequent ones only write those pages more often that change
- * repeatedly: with a quarter of the distance, a TPC-B transaction costs a tenth more (docs/spec/instances.md).
- */
-const checkpoints = ({ walFileBytes = WAL_FILE_MIB * MIB, isStandby = false }: SettingsOptions): Setting[] => [
+const checkpoints = ({
+  walFileBytes = WAL_FILE_MIB * MIB,
+  checkpointBytes = DISTANCE_BYTES_MIN,
+  isStandby = false,
+}: SettingsOptions): Setting[] => [
   {
     name: 'checkpoint_timeout',
-    value: '60s',
-    reason: 'as Aurora; only matters if there are few writes',
+    value: `${timeoutSeconds(checkpointBytes)}s`,
+    reason: 'a minute as in Aurora, and two under heavy load',
   },
   isStandby
     ? {
@@ -97,8 +97,8 @@ const checkpoints = ({ walFileBytes = WAL_FILE_MIB * MIB, isStandby = false }: S
       }
     : {
         name: 'max_wal_size',
-        value: megabytes(Math.max(CHECKPOINT_BYTES * (1 + COMPLETION_TARGET), FILES_MIN * walFileBytes)),
-        reason: 'a checkpoint for each 4 MiB of WAL, so that recovery is short',
+        value: megabytes(Math.max(checkpointBytes * (1 + COMPLETION_TARGET), FILES_MIN * walFileBytes)),
+        reason: 'follows the load, within the budget for the time of a recovery',
       },
   {
     name: 'checkpoint_completion_target',

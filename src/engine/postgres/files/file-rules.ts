@@ -11,7 +11,7 @@ import type { FileRules, PageCheck } from '../../interface/file-rules.ts'
 import { VERSION_FILE } from './data-directory-names.ts'
 import { syncIsDurable } from './durable-syncs.ts'
 import { hasRightChecksum } from './page-checksum.ts'
-import { isRecovering, isWalFile, planPromotion } from './promotion-plan.ts'
+import { isWalFile, planPromotion, recoveringBytes } from './promotion-plan.ts'
 import { readAheadOfRecovery } from './redo-ahead.ts'
 import { isRelation } from './relation-names.ts'
 import { SCRATCH_PATHS } from './scratch.ts'
@@ -37,6 +37,7 @@ export const POSTGRES_FILES: FileRules = {
       pageBytes: hasPages ? PAGE_BYTES : undefined,
       syncIsDurable: !hasPages && syncIsDurable(path),
       growthIsLimited: type === 'file' && isUserTable(folder, name),
+      isUpdatedInPlace: hasPages,
     }
   },
 
@@ -45,5 +46,5 @@ export const POSTGRES_FILES: FileRules = {
   mayGrow: mayTablesGrow,
   readAheadOfRecovery,
   copiedLog: { folder: WAL_COPIES, open: (folder) => new WalCopier(folder) },
-  promotion: { plan: planPromotion, isLog: isWalFile, isRecovering },
+  promotion: { plan: planPromotion, isLog: isWalFile, recoveringBytes },
 }

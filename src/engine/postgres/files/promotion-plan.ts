@@ -63,10 +63,19 @@ function isSequence(page: Uint8Array): boolean {
   return view.getUint16(SPECIAL_AT, true) === PAGE_BYTES - 8 && view.getUint32(PAGE_BYTES - 8, true) === SEQUENCE_MAGIC
 }
 
-/** `PromotionRules.isRecovering` */
-export async function isRecovering(files: DataFiles): Promise<boolean> {
+/** `PromotionRules.recoveringBytes` */
+export async function recoveringBytes(files: DataFiles): Promise<number> {
   const control = await readControl(files)
-  return control !== undefined && !isRecovered(control)
+  if (control === undefined || isRecovered(control)) return 0
+  const fileBytes = walFileBytes(control)
+  const first = walFileAt(BigInt(redoStart(control) ?? lastCheckpoint(control).lsn), fileBytes)
+  const needed = new Set(
+    files
+      .names(WAL_FOLDER)
+      ?.flatMap((name) => walFileOf(name) ?? [])
+      .filter((file) => file >= first),
+  )
+  return Math.max(1, needed.size) * fileBytes
 }
 
 /** `PromotionRules.plan` */

@@ -1,10 +1,10 @@
 /**
  * Reads the pages that PostgreSQL's recovery will need into the file server's cache. The recovery itself reads one page after
- * the other, when it reaches a WAL record that changes it. This reads many pages at the same time, while PostgreSQL still
- * allocates its memory.
+ * the other, when it reaches a WAL record that changes it. This reads them in the order of their files, many at once.
  */
 import { constants } from 'node:fs'
 import { below, listNames, withFile } from '../../../system/files/confined-files.ts'
+import { readRuns, runsOf } from '../../files/page-runs.ts'
 import type { DataFile, DataFiles } from '../../interface/file-rules.ts'
 import { redoStart, walFileBytes } from './control-file.ts'
 import { CONTROL_FILE, WAL_FOLDER } from './data-directory-names.ts'
@@ -13,9 +13,10 @@ import { type PageReference, WAL_PAGE_BYTES, WalBlocks } from './wal-blocks.ts'
 const PAGE_BYTES = 8192
 /** The timeline and the two halves of the file's number. */
 const WAL_FILE = /^([0-9A-F]{8})([0-9A-F]{8})([0-9A-F]{8})$/
-const WAL_READ_BYTES = 16 * WAL_PAGE_BYTES
-/** Enough to keep a storage node busy, and few enough for PostgreSQL's own reads to get through. */
-const READS_MAX = 32
+/** Reads double in size, as most WAL is short. */
+const WAL_READ_BYTES = { first: 128 << 10, most: 1 << 20 }
+/** Enough to keep the storage nodes busy. */
+const PENDING_BYTES_MAX = 768 << 10
 
 type ReadableFile = Pick<DataFile, 'read'>
 
@@ -24,18 +25,17 @@ export interface WalFiles extends Pick<DataFiles, 'names'> {
   file(path: string): ReadableFile | undefined
 }
 
-/** Returns the `WalFiles` of a mounted data directory. */
-export async function openWal(dataDirectory: string): Promise<WalFiles> {
+/** Returns the `WalFiles` of a mounted data directory. @param signal makes further reads fail */
+export async function openWal(dataDirectory: string, signal?: AbortSignal): Promise<WalFiles> {
   const names = await listNames(below(dataDirectory, WAL_FOLDER))
   return {
     names: (directory) => (directory === WAL_FOLDER ? names : undefined),
     file: (path) => ({
       read: (offset, into) =>
-        withFile(
-          below(dataDirectory, path),
-          constants.O_RDONLY,
-          async (file) => (await file.read(into, 0, into.length, offset)).bytesRead,
-        ),
+        withFile(below(dataDirectory, path), constants.O_RDONLY, async (file) => {
+          signal?.throwIfAborted()
+          return (await file.read(into, 0, into.length, offset)).bytesRead
+        }),
     }),
   }
 }
@@ -56,17 +56,18 @@ export async function readAheadOfRecovery(files: DataFiles, bytesMax: number): P
   const redo = control && redoStart(control)
   if (control === undefined || redo === undefined) return
   const { pages } = await readWal(files, new WalBlocks(redo), walFileBytes(control), Math.floor(bytesMax / PAGE_BYTES))
-  const relations = new Map<string, DataFile | undefined>()
-  const next = pages.values()
-  const unused = new Uint8Array(PAGE_BYTES)
-  const readNextPages = async (): Promise<void> => {
-    for (const { file, page } of next) {
-      if (!relations.has(file)) relations.set(file, files.file(file))
-      // The file is missing if the relation was dropped later.
-      await relations.get(file)?.read(page * PAGE_BYTES, unused)
-    }
-  }
-  await Promise.all(Array.from({ length: READS_MAX }, readNextPages))
+  const runs = [...Map.groupBy(pages, ({ file }) => file)].flatMap(([path, references]) => {
+    // The file is missing if the relation was dropped later.
+    const file = files.file(path)
+    return file === undefined
+      ? []
+      : runsOf(
+          file,
+          references.map(({ page }) => page),
+          PAGE_BYTES,
+        )
+  })
+  await readRuns(runs, bytesMax, PENDING_BYTES_MAX)
 }
 
 /** All pages that were changed since the last checkpoint, which may not be in their files yet. */
@@ -87,12 +88,13 @@ export async function readWal(
 ): Promise<WalBlocks> {
   const segments = walFiles(files, fileBytes)
   let lsn = wal.redo - (wal.redo % WAL_PAGE_BYTES)
-  while (wal.pages.length < pagesMax) {
+  const buffer = Buffer.allocUnsafe(WAL_READ_BYTES.most)
+  for (let readBytesMax = WAL_READ_BYTES.first; wal.pages.length < pagesMax; readBytesMax *= 2) {
     const file = segments.get(Math.floor(lsn / fileBytes))
     if (file === undefined) return wal
     const within = lsn % fileBytes
-    const length = Math.min(WAL_READ_BYTES, fileBytes - within)
-    const bytes = await readBytes(file, within, length)
+    const length = Math.min(readBytesMax, buffer.length, fileBytes - within)
+    const bytes = buffer.subarray(0, await file.read(within, buffer.subarray(0, length)))
     for (let at = 0; at < length; at += WAL_PAGE_BYTES, lsn += WAL_PAGE_BYTES)
       if (!wal.add(bytes.subarray(at, at + WAL_PAGE_BYTES), lsn)) return wal
   }

@@ -9,6 +9,9 @@ const PG_SUBSCRIPTION = 6100
 /** `RelMapFile` in relmapper.c: a magic number, a count, and pairs of an OID and a file number. */
 const RELATION_MAP = { path: 'global/pg_filenode.map', countAt: 4, entriesAt: 8, entryBytes: 8 }
 
+/** An instance counts as hung if its engine has not responded 30 s after this check began. */
+const READ_MS_MAX = 12_000
+
 /** `VACUUM FULL` gives the catalog another file. */
 async function findCatalogFile(dataDirectory: string): Promise<string | undefined> {
   const { path, countAt, entriesAt, entryBytes } = RELATION_MAP
@@ -25,6 +28,12 @@ export async function mayHaveSubscriptions(dataDirectory: string): Promise<boole
   const { timeline, latestTimeline } = lastCheckpoint(await readBytes(below(dataDirectory, CONTROL_FILE)))
   // After a promotion, the WAL can contain an aborted record, behind which the parser finds nothing.
   if (latestTimeline !== timeline) return true
-  // The first page may have been in the kernel's cache when the copy was made.
-  return (await readLoggedPages(await openWal(dataDirectory))).some(({ file }) => file === catalog)
+  const late = AbortSignal.timeout(READ_MS_MAX)
+  try {
+    // The first page may have been in the kernel's cache when the copy was made.
+    return (await readLoggedPages(await openWal(dataDirectory, late))).some(({ file }) => file === catalog)
+  } catch (error) {
+    if (late.aborted) return true
+    throw error
+  }
 }

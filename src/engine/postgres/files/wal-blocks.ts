@@ -3,6 +3,8 @@
  *
  * This only uses parts of the WAL format that are the same in PostgreSQL 14 to 18: page headers, record headers, and the block
  * references before a record's data (`xlog_internal.h`, `xlogrecord.h`).
+ *
+ * Hot path (`npm run bench -- sustained --recovery`): a failover waits for millions of records, so none allocates memory.
  */
 import { crc32c } from './control-file.ts'
 
@@ -57,6 +59,8 @@ interface Relation {
   readonly tablespace: number
   readonly database: number
   readonly relation: number
+  /** The blocks that were found, by fork. */
+  readonly seen: Set<number>[]
 }
 
 /** The path of a relation's fork, relative to the data directory. */
@@ -72,6 +76,28 @@ interface ParsedRecord {
   readonly isSwitch: boolean
 }
 
+/** The records that end in one page. */
+interface PageRecords {
+  readonly bytes: Buffer
+  /** The LSN of the first byte, as if no page headers lay between. */
+  readonly lsn: number
+}
+
+const isSwitchAt = (bytes: Buffer, at: number): boolean =>
+  bytes[at + RESOURCE_MANAGER_AT] === SWITCH.manager && ((bytes[at + INFO_AT] ?? 0) & 0xf0) === SWITCH.info
+
+function splitRecords({ bytes, lsn }: PageRecords): ParsedRecord[] {
+  const records: ParsedRecord[] = []
+  for (let at = 0; at < bytes.length; ) {
+    const record = bytes.subarray(at, at + bytes.readUInt32LE(at))
+    at += aligned(record.length)
+    records.push({ bytes: record, endLsn: lsn + at, isSwitch: isSwitchAt(record, 0) })
+  }
+  return records
+}
+
+const NO_RECORDS: PageRecords = { bytes: Buffer.alloc(0), lsn: 0 }
+
 /** The checksum covers the data, and then the header. */
 const isIntact = ({ bytes }: ParsedRecord): boolean =>
   crc32c(Buffer.concat([bytes.subarray(RECORD_HEADER_BYTES), bytes.subarray(0, CHECKSUM_AT)])) ===
@@ -84,15 +110,16 @@ export class WalBlocks {
   hasSkippedRecord = false
   #compressed: number = IMAGE_IS_COMPRESSED.since15
   readonly #pages: PageReference[] = []
-  readonly #seen = new Map<string, Set<number>>()
+  /** Relations by file number, which databases share. */
+  readonly #relations = new Map<number, Relation[]>()
   /** The beginning of a record that continues on the next page. */
   #unparsed = Buffer.alloc(0)
   #nextLsn: number
   #state: 'reading' | 'next-file' | 'ended' = 'reading'
   #relation: Relation | undefined
   /** The records that end in the latest page with any. PostgreSQL writes that page while records are still copied into it. */
-  readonly #lastRecords: ParsedRecord[] = []
-  #beforeLastRecords: ParsedRecord | undefined
+  #lastRecords = NO_RECORDS
+  #beforeLastRecords = NO_RECORDS
 
   readonly #includesNew: boolean
   readonly #recordBytesMax: number
@@ -114,8 +141,8 @@ export class WalBlocks {
 
   /** Returns the position up to which a standby replays the added pages; 0 if they contain no record. */
   endLsn(fileBytes: number): number {
-    let last = this.#beforeLastRecords
-    for (const record of this.#lastRecords) {
+    let last = splitRecords(this.#beforeLastRecords).at(-1)
+    for (const record of splitRecords(this.#lastRecords)) {
       if (!isIntact(record)) break
       last = record
     }
@@ -152,70 +179,68 @@ export class WalBlocks {
   }
 
   #parseRecords(): boolean {
+    const bytes = this.#unparsed
     let at = 0
-    while (at + RECORD_HEADER_BYTES <= this.#unparsed.length) {
-      const length = this.#unparsed.readUInt32LE(at)
+    while (this.#state === 'reading' && at + RECORD_HEADER_BYTES <= bytes.length) {
+      const length = bytes.readUInt32LE(at)
       this.hasSkippedRecord = length > this.#recordBytesMax
-      if (length < RECORD_HEADER_BYTES || this.hasSkippedRecord) return this.#end()
-      if (at + length > this.#unparsed.length) break
-      const [bytes, isSwitch] = [this.#unparsed.subarray(at, at + length), this.#isSwitch(at)]
-      this.#parseRecord(bytes)
-      if (at === 0) this.#beforeLastRecords = this.#lastRecords.splice(0).at(-1)
-      this.#lastRecords.push({ bytes, endLsn: this.#nextLsn - this.#unparsed.length + at + aligned(length), isSwitch })
-      if (isSwitch) {
-        this.#state = 'next-file'
-        this.#unparsed = Buffer.alloc(0)
-        return true
-      }
+      if (length < RECORD_HEADER_BYTES || this.hasSkippedRecord) this.#state = 'ended'
+      if (this.#state === 'ended' || at + length > bytes.length) break
+      this.#parseRecord(bytes, at, at + length)
+      if (isSwitchAt(bytes, at)) this.#state = 'next-file'
       at += aligned(length)
     }
-    this.#unparsed = this.#unparsed.subarray(at)
-    return true
-  }
-
-  #isSwitch(at: number): boolean {
-    const info = this.#unparsed[at + INFO_AT] ?? 0
-    return this.#unparsed[at + RESOURCE_MANAGER_AT] === SWITCH.manager && (info & 0xf0) === SWITCH.info
+    if (at > 0) {
+      this.#beforeLastRecords = this.#lastRecords
+      this.#lastRecords = { bytes: bytes.subarray(0, at), lsn: this.#nextLsn - bytes.length }
+    }
+    this.#unparsed = bytes.subarray(this.#state === 'next-file' ? bytes.length : at)
+    return this.#state !== 'ended'
   }
 
   /** Block references come first, followed by other data. */
-  #parseRecord(record: Buffer): void {
-    for (let at = RECORD_HEADER_BYTES; at + 4 <= record.length && (record[at] ?? 0xff) <= BLOCK_ID_MAX; ) {
+  #parseRecord(record: Buffer, start: number, end: number): void {
+    for (let at = start + RECORD_HEADER_BYTES; at + 4 <= end && (record[at] ?? 0xff) <= BLOCK_ID_MAX; ) {
       const flags = record[at + 1] ?? 0
       at += 4
       if ((flags & HAS_IMAGE) !== 0) {
-        if (at + 5 > record.length) return
+        if (at + 5 > end) return
         const image = record[at + 4] ?? 0
         at += 5
         if ((image & IMAGE_HAS_HOLE) !== 0 && (image & this.#compressed) !== 0) at += 2
       }
       if ((flags & SAME_RELATION) === 0) {
-        if (at + 12 > record.length) return
-        this.#relation = {
-          tablespace: record.readUInt32LE(at),
-          database: record.readUInt32LE(at + 4),
-          relation: record.readUInt32LE(at + 8),
-        }
+        if (at + 12 > end) return
+        this.#relation = this.#findRelation(
+          record.readUInt32LE(at),
+          record.readUInt32LE(at + 4),
+          record.readUInt32LE(at + 8),
+        )
         at += 12
       }
-      if (at + 4 > record.length) return
+      if (at + 4 > end) return
       // A page that the record initialises is not read.
       if ((flags & WILL_INIT) === 0 || this.#includesNew) this.#addPage(flags & FORK, record.readUInt32LE(at))
       at += 4
     }
   }
 
+  #findRelation(tablespace: number, database: number, relation: number): Relation {
+    const known = this.#relations.get(relation) ?? []
+    for (const each of known) if (each.database === database && each.tablespace === tablespace) return each
+    const added = { tablespace, database, relation, seen: [] }
+    this.#relations.set(relation, [...known, added])
+    return added
+  }
+
   #addPage(fork: number, block: number): void {
-    const path = this.#relation && pathOf(this.#relation, fork)
-    if (path === undefined) return
+    const relation = this.#relation
+    if (relation === undefined || relation.seen[fork]?.has(block)) return
+    relation.seen[fork] ??= new Set()
+    relation.seen[fork].add(block)
+    const path = pathOf(relation, fork)
     const part = Math.floor(block / FILE_PAGES)
-    const file = part === 0 ? path : `${path}.${part}`
-    const page = block % FILE_PAGES
-    const seen = this.#seen.get(file) ?? new Set()
-    if (seen.size === 0) this.#seen.set(file, seen)
-    if (seen.has(page)) return
-    seen.add(page)
-    this.#pages.push({ file, page })
+    if (path !== undefined) this.#pages.push({ file: part === 0 ? path : `${path}.${part}`, page: block % FILE_PAGES })
   }
 }
 

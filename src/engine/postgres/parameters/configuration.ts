@@ -50,6 +50,7 @@ export interface Configuration {
   readonly sortBytesMax?: number
   /** The limit for WAL that replication slots retain. */
   readonly slotWalBytesMax?: number
+  readonly checkpointBytes?: SettingsOptions['checkpointBytes']
   readonly parameters: Parameters
   readonly certificate: Certified
   /** Certificate of the authority that signed the certificates of all instances in the cluster, and of readers as clients. */

@@ -14,6 +14,8 @@ export const ABSENT_STANDBYS = `FIRST 1000000 ("${GLOBAL_RPO}")`
 
 export class PostgresGlobal implements GlobalDatabaseSupport {
   holdsCommits = false
+  /** Whether the cluster is in a global database. */
+  isMember = false
   readonly #file: GlobalStatusFile
   readonly #reconfigure: () => Promise<void>
 
@@ -24,6 +26,7 @@ export class PostgresGlobal implements GlobalDatabaseSupport {
   }
 
   setStatus(status: GlobalStatus | null): Promise<void> {
+    this.isMember = status !== null
     return this.#file.write(status)
   }
 

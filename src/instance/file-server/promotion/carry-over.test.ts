@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { it } from 'node:test'
+import { Random } from '../../../../sim/random.ts'
 import { MemoryDevice } from '../../../../test/support/filesystem/memory-device.ts'
 import type { PromotionPlan } from '../../../engine/interface/promotion-plan.ts'
 import { FileSystem } from '../../../filesystem/file-system.ts'
@@ -8,7 +9,9 @@ import { readBytes } from '../../../filesystem/read-bytes.ts'
 import { localClock as now } from '../../files/local-clock.ts'
 import { DATA_FOLDER } from '../../resources/instance-folder.ts'
 import { carryOver } from './carry-over.ts'
+import { FirstCheckpoint } from './first-checkpoint.ts'
 import { NodeMap } from './node-map.ts'
+import { PromotedFiles } from './promoted-files.ts'
 
 const PAGE_BYTES = 8192
 const OWNER = { uid: 0, gid: 0 }
@@ -26,11 +29,17 @@ async function withTable(versions: readonly number[], name = 'table') {
 
 type Table = Awaited<ReturnType<typeof withTable>>
 
-const promote = (reader: Table, volume: Table, plan: Partial<PromotionPlan> = {}, isWritten = true) =>
+const promote = (
+  reader: Table,
+  volume: Table,
+  plan: Partial<PromotionPlan> = {},
+  isWritten = true,
+  nodes = new NodeMap(),
+) =>
   carryOver({
     reader: { files: reader.files, isWritten: () => isWritten },
     volume: volume.files,
-    nodes: new NodeMap(),
+    nodes,
     pageBytesOf: () => PAGE_BYTES,
     plan: {
       position: '',
@@ -50,7 +59,7 @@ const promote = (reader: Table, volume: Table, plan: Partial<PromotionPlan> = {}
 
 async function versionsAfter(ofReader: readonly number[], ofVolume: readonly number[]): Promise<number[]> {
   const volume = await withTable(ofVolume)
-  await promote(await withTable(ofReader), volume)
+  for (const pages of (await promote(await withTable(ofReader), volume)).pages.values()) await pages.store()
   const bytes = await readBytes(volume.files, volume.ino, 0, 4 * PAGE_BYTES)
   return [...bytes.filter((_, at) => at % PAGE_BYTES === 0)]
 }
@@ -82,4 +91,66 @@ it("a promotion keeps the reader's map if the writer has written its own since t
     const { deferred } = await promote(await withTable([3]), await withTable([1]), plan, false)
     assert.deepEqual([...deferred.keys()], expected)
   }
+})
+
+it("a promoted engine sees the reader's pages and its own changes, however they interleave with the copy", async () => {
+  const PAGES = 80
+  for (let seed = 0; seed < 30; seed++) {
+    const random = new Random(seed)
+    const expected = Array.from({ length: PAGES }, () => 9)
+    const [reader, volume] = [await withTable(expected), await withTable(expected.map(() => 7))]
+    for (const { files, folder } of [reader, volume])
+      for (const name of ['control', 'log']) await files.create(folder, name, 0o600, OWNER)
+    const nodes = new NodeMap()
+    const plan: Partial<PromotionPlan> = {
+      originOf: (path) => (path === 'table' ? 'pages' : path === 'log' ? 'volume' : 'checkpoint'),
+      changedPages: () => [...expected.keys()],
+      // So that a late copy would show.
+      replaces: () => true,
+      isNeededLog: () => true,
+    }
+    const carried = await promote(reader, volume, plan, true, nodes)
+    const files = new PromotedFiles(volume.files, nodes)
+    const storedControl = (written: Buffer) => (written[0] === 2 ? 'checkpoint' : written)
+    files.firstCheckpoint = new FirstCheckpoint(
+      reader.files,
+      volume.files,
+      { controlFile: 'control', storedControl } as PromotionPlan,
+      carried,
+    )
+    const writeControl = (value: number) =>
+      files.write(files.lookup(reader.folder, 'control').ino, 0, Uint8Array.of(value))
+    const versionsIn = async (...range: Parameters<typeof readBytes>) => [
+      ...(await readBytes(...range)).filter((_, at) => at % PAGE_BYTES === 0),
+    ]
+    const promotedAt = random.below(30)
+    for (let step = 0; step < 20; step++) {
+      if (step === promotedAt) await writeControl(1)
+      const page = random.below(expected.length - 1)
+      const [offset, count] = [page * PAGE_BYTES, random.between(1, 2)]
+      if (random.chance(0.1)) await files.setattr(reader.ino, { size: --expected.length * PAGE_BYTES })
+      else if (random.chance(0.5))
+        assert.deepEqual(
+          await versionsIn(files, reader.ino, offset, count * PAGE_BYTES),
+          expected.slice(page, page + count),
+        )
+      else {
+        await files.write(reader.ino, offset, Buffer.alloc(count * PAGE_BYTES, 10 + step))
+        expected.fill(10 + step, page, page + count)
+      }
+    }
+    await writeControl(2)
+    assert.deepEqual(await versionsIn(volume.files, volume.ino, 0, PAGES * PAGE_BYTES), expected, `seed ${seed}`)
+  }
+})
+
+it('deferred pages of a dropped table do not reach the next file', async () => {
+  const volume = await withTable([7, 7])
+  const { pages } = await promote(await withTable([9, 9]), volume)
+  await volume.files.release(volume.ino)
+  await volume.files.unlink(volume.folder, 'table')
+  const next = await volume.files.create(volume.folder, 'next', 0o600, OWNER)
+  for (const each of pages.values()) await each.store()
+  assert.equal(volume.files.getattr(next.ino).size, 0)
+  assert.throws(() => volume.files.getattr(volume.ino), { code: 'ENOENT' })
 })

@@ -16,6 +16,7 @@ import {
 import { readBytes } from '../../../filesystem/read-bytes.ts'
 import type { CachedName } from '../../../fuse/kernel-caches.ts'
 import { DATA_FOLDER } from '../../resources/instance-folder.ts'
+import { DeferredPages } from './deferred-pages.ts'
 import type { NodeMap, Pair } from './node-map.ts'
 
 /** A reader's files without the engine's rules. */
@@ -40,7 +41,8 @@ export interface Carried {
   readonly neededLog: Set<Ino>
   /** Names that mean another file than before, or none. */
   readonly changedNames: CachedName[]
-  pages: number
+  /** Pages that follow until then, by the reader's inode. */
+  readonly pages: Map<Ino, DeferredPages>
 }
 
 const typeOf = ({ mode }: Attributes): number => mode & FileType.MASK
@@ -49,17 +51,7 @@ const isFolder = (found: Attributes | undefined): found is Attributes =>
 const namesIn = (files: FileOperations, folder: Ino): ByteName[] =>
   files.readdir(folder, DOTS, Number.MAX_SAFE_INTEGER).map(({ name }) => name)
 
-/** Enough reads to keep the storage nodes busy. */
-const AT_ONCE = 32
 const ZEROS = Buffer.alloc(256 << 10)
-
-export async function forEachAtOnce<T>(items: readonly T[], work: (item: T) => Promise<void>): Promise<void> {
-  const next = items.values()
-  const run = async (): Promise<void> => {
-    for (const item of next) await work(item)
-  }
-  await Promise.all(Array.from({ length: Math.min(items.length, AT_ONCE) }, run))
-}
 
 /** Gives a file of the volume the content of the reader's. */
 export async function copyFile(reader: FileOperations, volume: FileOperations, pair: Pair): Promise<void> {
@@ -71,7 +63,7 @@ export async function copyFile(reader: FileOperations, volume: FileOperations, p
 }
 
 class CarryOver {
-  readonly carried: Carried = { deferred: new Map(), neededLog: new Set(), changedNames: [], pages: 0 }
+  readonly carried: Carried = { deferred: new Map(), neededLog: new Set(), changedNames: [], pages: new Map() }
   readonly #sides: Sides
 
   constructor(sides: Sides) {
@@ -147,27 +139,21 @@ class CarryOver {
     if (origin === 'pages') {
       if (stored.size !== own.size && !(await this.#hasEmptyTail(stored, own.size)))
         await volume.setattr(stored.ino, { size: own.size })
-      await this.#copyPages(path, pair, own.size)
+      await this.#deferPages(path, pair, own.size)
     } else if (origin === 'reader' || isNew) await copyFile(reader.files, volume, pair)
     // If the reader has not written the file, all changes since its start are in its buffers.
     else if (path === plan.controlFile || own.size !== stored.size || mayBeAhead || reader.isWritten(own.ino))
       this.carried.deferred.set(path, pair)
   }
 
-  /** A page of the volume never becomes older: another reader may have skipped the records that it already contained. */
-  async #copyPages(path: string, pair: Pair, size: number): Promise<void> {
+  async #deferPages(path: string, pair: Pair, size: number): Promise<void> {
     const { reader, volume, plan, pageBytesOf } = this.#sides
     const pageBytes = pageBytesOf(path)
     if (pageBytes === undefined) throw new Error(`${path} has no pages`)
     const offsets = plan.changedPages(path, size).map((page) => page * pageBytes)
-    const written = offsets.filter((offset) => reader.isWritten(pair.reader.ino, offset, pageBytes))
-    await forEachAtOnce(written, async (offset) => {
-      const page = await readBytes(reader.files, pair.reader.ino, offset, pageBytes)
-      if (!plan.mayReplace(page)) return
-      if (!plan.replaces(page, await readBytes(volume, pair.volume.ino, offset, pageBytes))) return
-      await volume.write(pair.volume.ino, offset, page)
-      this.carried.pages++
-    })
+    const written = offsets.filter((offset) => offset < size && reader.isWritten(pair.reader.ino, offset, pageBytes))
+    const file = { reader: reader.files, volume, pair, pageBytes, plan }
+    if (written.length > 0) this.carried.pages.set(pair.reader.ino, await DeferredPages.open(file, written))
   }
 }
 

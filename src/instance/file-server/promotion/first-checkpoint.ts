@@ -8,7 +8,9 @@ import type { FileOperations, Ino } from '../../../filesystem/interface/file-ope
 import { FsError } from '../../../filesystem/interface/fs-error.ts'
 import { readBytes } from '../../../filesystem/read-bytes.ts'
 import { SerialQueue } from '../../../system/time/serial-queue.ts'
-import { type Carried, copyFile, forEachAtOnce } from './carry-over.ts'
+import { forEachAtOnce } from './at-once.ts'
+import { type Carried, copyFile } from './carry-over.ts'
+import type { DeferredPages } from './deferred-pages.ts'
 import type { Pair } from './node-map.ts'
 
 interface DeferredFile {
@@ -27,8 +29,14 @@ export class FirstCheckpoint {
   readonly #neededLog: ReadonlySet<Ino>
   readonly #deferred = new Map<Ino, DeferredFile>()
   readonly #control: Pair
+  readonly #pages: ReadonlyMap<Ino, DeferredPages>
 
-  constructor(reader: FileOperations, volume: FileOperations, plan: PromotionPlan, { deferred, neededLog }: Carried) {
+  constructor(
+    reader: FileOperations,
+    volume: FileOperations,
+    plan: PromotionPlan,
+    { deferred, neededLog, pages }: Carried,
+  ) {
     const control = deferred.get(plan.controlFile)
     if (control === undefined || neededLog.size === 0) throw new Error('the control file or the log is missing')
     this.reader = reader
@@ -36,7 +44,16 @@ export class FirstCheckpoint {
     this.#plan = plan
     this.#neededLog = neededLog
     this.#control = control
+    this.#pages = pages
     for (const pair of deferred.values()) this.#deferred.set(pair.reader.ino, { pair, queue: new SerialQueue() })
+  }
+
+  pagesOf(node: Ino): DeferredPages | undefined {
+    return this.#pages.get(node)
+  }
+
+  async #storePages(): Promise<void> {
+    for (const pages of this.#pages.values()) await pages.store()
   }
 
   isDeferred(node: Ino): boolean {
@@ -70,8 +87,13 @@ export class FirstCheckpoint {
     const written = await readBytes(this.reader, reader.ino, 0, this.reader.getattr(reader.ino).size)
     const stored = this.#plan.storedControl(Buffer.from(written))
     if (stored === undefined) return
-    if (stored !== 'checkpoint') return void (await this.#volume.write(volume.ino, 0, stored))
+    if (stored !== 'checkpoint') {
+      await this.#volume.write(volume.ino, 0, stored)
+      // The engine is promoted, and no longer needs the CPU for that. After an error, the checkpoint tries again.
+      return void this.#storePages().catch(() => {})
+    }
     // The engine cannot begin another file of its log meanwhile.
+    await this.#storePages()
     const others = [...this.#deferred.values()].filter(({ pair }) => pair !== this.#control)
     await forEachAtOnce(others, ({ pair, queue }) => queue.run(() => this.#store(pair)))
     await this.#store(this.#control)

@@ -13,6 +13,7 @@ import type {
   RenameMode,
   Statistics,
 } from '../../../filesystem/interface/file-operations.ts'
+import { FILE_BYTES_MAX } from '../../../filesystem/interface/file-operations.ts'
 import { throwMissing } from '../../../filesystem/interface/fs-error.ts'
 import type { FirstCheckpoint } from './first-checkpoint.ts'
 import type { NodeMap } from './node-map.ts'
@@ -52,9 +53,12 @@ export class PromotedFiles implements FileOperations {
     return andThen(made, (attributes) => this.#show(attributes))
   }
 
-  #changeContent<T>(node: Ino, change: (files: FileOperations, file: Ino) => Eventual<T>): Eventual<T> {
+  /** @param from the first offset that may change */
+  #changeContent<T>(node: Ino, from: number, change: (files: FileOperations, file: Ino) => Eventual<T>): Eventual<T> {
     if (this.firstCheckpoint?.isDeferred(node)) return this.firstCheckpoint.use(node, change)
-    return change(this.#volume, this.#changedInode(node))
+    return andThen(this.firstCheckpoint?.pagesOf(node)?.store(from), () =>
+      change(this.#volume, this.#changedInode(node)),
+    )
   }
 
   // -------------------------------------------------------------- attributes and names
@@ -74,7 +78,9 @@ export class PromotedFiles implements FileOperations {
   }
 
   setattr(target: Ino, change: AttributeChange): Eventual<Attributes> {
-    const changed = this.#changeContent(target, (files, file) => files.setattr(file, change))
+    const changed = this.#changeContent(target, change.size ?? FILE_BYTES_MAX, (files, file) =>
+      files.setattr(file, change),
+    )
     return andThen(changed, () => this.getattr(target))
   }
 
@@ -145,14 +151,17 @@ export class PromotedFiles implements FileOperations {
 
   /** Hot path. */
   read(target: Ino, offset: number, into: Uint8Array): Eventual<number> {
-    if (!this.firstCheckpoint?.isDeferred(target)) return this.#volume.read(this.#inode(target), offset, into)
-    return this.firstCheckpoint.use(target, (files, file) => files.read(file, offset, into))
+    if (this.firstCheckpoint?.isDeferred(target))
+      return this.firstCheckpoint.use(target, (files, file) => files.read(file, offset, into))
+    const stored = this.firstCheckpoint?.pagesOf(target)?.store(offset, into.length)
+    return andThen(stored, () => this.#volume.read(this.#inode(target), offset, into))
   }
 
   /** Hot path. */
-  write(target: Ino, offset: number, bytes: Uint8Array, onAccepted?: () => void): Eventual<number> {
+  write(target: Ino, offset: number, bytes: Uint8Array, onAccepted?: () => void, isUpdate?: boolean): Eventual<number> {
     if (this.firstCheckpoint?.isDeferred(target)) return this.firstCheckpoint.write(target, offset, bytes)
-    return this.#volume.write(this.#changedInode(target), offset, bytes, onAccepted)
+    const write = () => this.#volume.write(this.#changedInode(target), offset, bytes, onAccepted, isUpdate)
+    return this.firstCheckpoint?.pagesOf(target)?.write(offset, bytes.length, write) ?? write()
   }
 
   copyRange(source: Ino, offset: number, target: Ino, targetOffset: number, length: number): Eventual<number> {
@@ -162,6 +171,6 @@ export class PromotedFiles implements FileOperations {
   }
 
   fallocate(target: Ino, mode: AllocateMode, offset: number, length: number): Eventual<void> {
-    return this.#changeContent(target, (files, file) => files.fallocate(file, mode, offset, length))
+    return this.#changeContent(target, offset, (files, file) => files.fallocate(file, mode, offset, length))
   }
 }

@@ -1,0 +1,51 @@
+/** Reads the pages that a recovery needs into the file server's cache, in order and with neighbours in one request. */
+import type { DataFile } from '../interface/file-rules.ts'
+
+/** Pages between two that are needed are read, too: they cost less than another request. */
+const GAP_PAGES_MAX = 2
+/** The size of one response of a storage node. */
+const RUN_BYTES_MAX = 256 << 10
+const BLOCK_BYTES = 8192
+
+export interface PageRun {
+  readonly file: DataFile
+  readonly offset: number
+  bytes: number
+}
+
+export function runsOf(file: DataFile, pages: Iterable<number>, pageBytes: number): PageRun[] {
+  const runs: PageRun[] = []
+  for (const page of Uint32Array.from(pages).sort()) {
+    const last = runs.at(-1)
+    const bytes = (page + 1) * pageBytes - (last?.offset ?? 0)
+    if (last !== undefined && bytes <= Math.min(RUN_BYTES_MAX, last.bytes + (GAP_PAGES_MAX + 1) * pageBytes))
+      last.bytes = bytes
+    else runs.push({ file, offset: page * pageBytes, bytes: pageBytes })
+  }
+  return runs
+}
+
+/** @param pendingBytesMax no further read begins while this much is requested, so that the engine's own reads get through */
+export async function readRuns(runs: readonly PageRun[], bytesMax: number, pendingBytesMax: number): Promise<void> {
+  const unused = new Uint8Array(RUN_BYTES_MAX)
+  const read = async ({ file, offset, bytes }: PageRun): Promise<void> => {
+    await file.read(offset, unused.subarray(0, bytes))
+    // The cache takes a long read for a scan, and only keeps the blocks that are read again. Backwards, nothing is read ahead.
+    for (let at = offset + bytes - BLOCK_BYTES; at >= offset; at -= BLOCK_BYTES)
+      await file.read(at, unused.subarray(0, 1))
+  }
+  const pending: Promise<number>[] = []
+  let [totalBytes, pendingBytes] = [0, 0]
+  for (const run of runs) {
+    totalBytes += run.bytes
+    if (totalBytes > bytesMax) break
+    // The engine will get the same error.
+    pending.push(
+      read(run)
+        .catch(() => {})
+        .then(() => run.bytes),
+    )
+    for (pendingBytes += run.bytes; pendingBytes >= pendingBytesMax; ) pendingBytes -= await pending.shift()!
+  }
+  await Promise.all(pending)
+}

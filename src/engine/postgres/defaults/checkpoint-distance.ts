@@ -1,0 +1,60 @@
+/**
+ * Derives the WAL between two checkpoints from a recovery time budget (docs/spec/instances.md). Each checkpoint writes every page
+ * that has changed, so rare ones save CPU time and history. But a recovery reads those pages, and replays that WAL.
+ */
+const MIB = 1 << 20
+
+/** The distance of a writer that has just started. A shorter one does not speed up a recovery. */
+export const DISTANCE_BYTES_MIN = 4 * MIB
+/** A promotion in place parses up to one and a half times this much. It is well below `wal_keep_size`. */
+export const DISTANCE_BYTES_MAX = 128 * MIB
+
+/** The part of a restart's 25 s that is left for the replay. */
+export const REPLAY_MS_MAX = 18_000
+
+/**
+ * The time that a recovery needs at the worst moment, for what one checkpoint interval has written. Measured on two cores with
+ * `npm run bench -- sustained --recovery`.
+ */
+const REPLAY_MS = { walMib: 100, prefetchedPage: 0.16, otherPage: 0.5 }
+
+/** A short interval says little about a much longer one. */
+const GROWTH_MAX = 4
+
+/** The writes from the end of one checkpoint to the end of the next. */
+export interface CheckpointInterval {
+  readonly walBytes: number
+  readonly pages: number
+}
+
+export function replayMs({ walBytes, pages }: CheckpointInterval, prefetchedPagesMax: number): number {
+  const prefetched = Math.min(pages, prefetchedPagesMax)
+  return (
+    (walBytes / MIB) * REPLAY_MS.walMib +
+    prefetched * REPLAY_MS.prefetchedPage +
+    (pages - prefetched) * REPLAY_MS.otherPage
+  )
+}
+
+export interface PageLimits {
+  /** The pages that the file server can read ahead of a recovery. */
+  readonly prefetchedPagesMax: number
+  /** The most pages that any interval can write: all of a database that fits into the buffers, otherwise infinity. */
+  readonly pagesMax: number
+}
+
+/** Returns the distance after an interval. It assumes that pages grow in proportion to the WAL, which is their upper bound. */
+export function nextDistance(distanceBytes: number, last: CheckpointInterval, limits: PageLimits): number {
+  const pagesFor = (walBytes: number): number =>
+    Math.min((last.pages * walBytes) / Math.max(last.walBytes, 1), limits.pagesMax)
+  const fits = (walBytes: number): boolean =>
+    replayMs({ walBytes, pages: pagesFor(walBytes) }, limits.prefetchedPagesMax) <= REPLAY_MS_MAX
+  const steps = Math.floor(Math.min(GROWTH_MAX * last.walBytes, DISTANCE_BYTES_MAX) / DISTANCE_BYTES_MIN)
+  let next = Math.max(1, steps) * DISTANCE_BYTES_MIN
+  while (next > DISTANCE_BYTES_MIN && !fits(next)) next -= DISTANCE_BYTES_MIN
+  // A manual or timed checkpoint ends an interval early, which is no reason to shorten the next.
+  return fits(last.walBytes) ? Math.max(next, distanceBytes) : next
+}
+
+/** Returns `checkpoint_timeout`: Aurora's minute, unless the load is so heavy that the distance should decide. */
+export const timeoutSeconds = (distanceBytes: number): number => (distanceBytes > DISTANCE_BYTES_MAX / 2 ? 120 : 60)

@@ -1,0 +1,127 @@
+/** Adapts the checkpoint distance of a writer to its load (`checkpoint-distance.ts`), and requests a checkpoint when the load ends. */
+
+import { SerialQueue } from '../../../system/time/serial-queue.ts'
+import type { EngineReport } from '../../interface/database-engine.ts'
+import { repeat } from '../../supervision/repeat.ts'
+import { DISTANCE_BYTES_MIN, nextDistance, type PageLimits } from '../defaults/checkpoint-distance.ts'
+import { PAGE_BYTES } from '../files/file-rules.ts'
+import { parseWalLsn } from '../files/wal-position.ts'
+import type { WriteSample } from './write-sample.ts'
+
+const SAMPLE_MS = 2000
+/** With less WAL between two samples, the writer counts as idle. */
+const IDLE_BYTES_MAX = 16 << 10
+/** The next load may be of another kind, so after this time it starts with the shortest distance. */
+const FORGET_MS = 60_000
+
+/** WAL that changes this many times more pages than that of the last interval is another kind of load, as after a bulk load. */
+const SCATTER_FACTOR = 3
+
+export interface PacedWriter {
+  readonly readAheadBytesMax: number
+  /** Returns the size of all files; null if it is unknown. */
+  bytesUsed(): number | null
+  /** Returns the end of the WAL as last seen, without a query. */
+  walLsn(): string | null
+  /** Whether only restarts, clones and backtracks would replay WAL. A failover that has to replay it has no time to spare. */
+  allowsLongReplay(needsRestart: boolean): boolean
+  sample(): Promise<WriteSample>
+  checkpoint(): Promise<void>
+  /** Applies `distanceBytes`. */
+  reconfigure(): Promise<void>
+}
+
+export class CheckpointPacer {
+  #distanceBytes = DISTANCE_BYTES_MIN
+  readonly #writer: PacedWriter
+  readonly #end = new AbortController()
+  readonly #checkpoints = new SerialQueue()
+  #last: WriteSample | undefined
+  /** The first sample after the last checkpoint. */
+  #intervalStart: WriteSample | undefined
+  /** The values of `pagesPerByte` since then, and their lower quartile in the interval before. */
+  readonly #densities: number[] = []
+  #usualDensity = 0
+  #idleMs = 0
+
+  constructor(writer: PacedWriter) {
+    this.#writer = writer
+    void repeat(this.#end.signal, SAMPLE_MS, () => this.#step())
+  }
+
+  get distanceBytes(): number {
+    return this.#distanceBytes
+  }
+
+  /** `EngineReport.longReplay` */
+  get longReplay(): EngineReport['longReplay'] {
+    const { redo: from = 0, end: to = 0 } = this.#last ?? {}
+    return this.#distanceBytes > DISTANCE_BYTES_MIN && to - from > 2 * DISTANCE_BYTES_MIN ? { from, to } : undefined
+  }
+
+  /** Resolves when `longReplay` shows the result. Requests that wait together share one checkpoint. */
+  checkpoint(): Promise<void> {
+    return this.#checkpoints.refresh(async () => {
+      await this.#writer.checkpoint()
+      this.#last = await this.#writer.sample()
+    })
+  }
+
+  stop(): void {
+    this.#end.abort()
+  }
+
+  /** A lightly loaded writer is not queried, as each session costs a process. */
+  #isWorthSampling(): boolean {
+    if (this.#distanceBytes > DISTANCE_BYTES_MIN) return true
+    const lsn = this.#writer.walLsn()
+    if (lsn === null || !this.#writer.allowsLongReplay(false)) return false
+    return Number(parseWalLsn(lsn)) - (this.#last?.end ?? 0) >= DISTANCE_BYTES_MIN / 2
+  }
+
+  async #step(): Promise<void> {
+    if (!this.#isWorthSampling()) return
+    const writer = this.#writer
+    const sample = await writer.sample()
+    this.#idleMs = sample.end - (this.#last?.end ?? 0) < IDLE_BYTES_MAX ? this.#idleMs + SAMPLE_MS : 0
+    this.#last = sample
+    const hasLongReplay = this.longReplay !== undefined
+    const adapted = this.#adapt(sample)
+    const isAllowed = writer.allowsLongReplay(sample.needsRestart) && this.#idleMs < FORGET_MS
+    const [before, next] = [this.#distanceBytes, isAllowed ? adapted : DISTANCE_BYTES_MIN]
+    this.#distanceBytes = next
+    if (next !== before) await writer.reconfigure()
+    // PostgreSQL would wait for the next WAL file, or for `checkpoint_timeout`.
+    if (hasLongReplay && (this.#idleMs > 0 || !isAllowed)) await this.checkpoint()
+  }
+
+  #adapt(sample: WriteSample): number {
+    const start = this.#intervalStart
+    if (sample.pagesPerByte !== undefined && this.#idleMs === 0) this.#densities.push(sample.pagesPerByte)
+    if (start?.redo === sample.redo) return this.#withinInterval(sample)
+    this.#intervalStart = sample
+    const densities = this.#densities.splice(0)
+    if (densities.length > 0) this.#usualDensity = densities.sort((a, b) => a - b)[densities.length >> 2] ?? 0
+    // The statistics may have been reset.
+    if (start === undefined || sample.pages < start.pages) return this.#distanceBytes
+    const interval = { walBytes: sample.redo - start.redo, pages: sample.pages - start.pages }
+    return nextDistance(this.#distanceBytes, interval, this.#limits(sample, interval.pages))
+  }
+
+  /** Shortens the interval if two samples in a row show that the last one no longer predicts its pages. */
+  #withinInterval(sample: WriteSample): number {
+    const walBytes = this.#distanceBytes
+    const density = Math.min(this.#densities.at(-1) ?? 0, this.#densities.at(-2) ?? 0)
+    if (density <= SCATTER_FACTOR * this.#usualDensity) return walBytes
+    return Math.min(walBytes, nextDistance(walBytes, { walBytes, pages: density * walBytes }, this.#limits(sample, 0)))
+  }
+
+  /** @param pagesMin the pages that are known to exist, as the size of the files may be some seconds old */
+  #limits({ walBytes, bufferBytes }: WriteSample, pagesMin: number): PageLimits {
+    const dataBytes = Math.max((this.#writer.bytesUsed() ?? Number.POSITIVE_INFINITY) - walBytes, pagesMin * PAGE_BYTES)
+    return {
+      pagesMax: dataBytes <= bufferBytes ? dataBytes / PAGE_BYTES : Number.POSITIVE_INFINITY,
+      prefetchedPagesMax: this.#writer.readAheadBytesMax / PAGE_BYTES,
+    }
+  }
+}
