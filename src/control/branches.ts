@@ -69,11 +69,17 @@ export async function resetBranch(control: RegionControl, branch: ClusterRecord)
   const versions = `${name} has version ${engineVersion}, and its source ${source.name} ${source.engineVersion}`
   if (parameterFamily(branch) !== parameterFamily(source)) refuse('ClusterState', `${versions}: create a new branch`)
   const advice = `borealis cluster modify ${name} --no-deletion-protection`
-  if (branch.settings.deletionProtection) refuse('DeletionProtected', `${name} is protected from deletion: ${advice}`)
+  const checkProtection = ({ settings }: ClusterRecord): void => {
+    if (settings.deletionProtection) refuse('DeletionProtected', `${name} is protected from deletion: ${advice}`)
+  }
+  checkProtection(branch)
   return control.atRestorePoint(source.name, null, (point) =>
     control.transaction(() => {
+      // The source's checkpoint may have taken many seconds.
       const now = store.cluster(name)
-      if (now !== undefined) store.putCluster({ ...now, branchOf: point })
+      if (now?.resourceId !== branch.resourceId) refuse('ClusterState', `${name} was deleted or renamed meanwhile`)
+      checkProtection(now)
+      store.putCluster({ ...now, branchOf: point })
       return control.accounts.of(branch.account).plane.backtrackCluster(name, point, null)
     }),
   )

@@ -68,7 +68,7 @@ function writeNumber(out: Uint8Array, at: number, value: number): number {
   return to + 1
 }
 
-/** Up to this length, a loop is faster than a call of the runtime. */
+/** A loop is faster than a call of the runtime up to this length. */
 const LOOP_BYTES_MAX = 64
 
 /** Writes the step for the literal [literal, start) and the copy [start, end). @returns its end, or -1 if it does not fit */

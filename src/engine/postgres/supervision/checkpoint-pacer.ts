@@ -9,7 +9,7 @@ import { parseWalLsn } from '../files/wal-position.ts'
 import type { WriteSample } from './write-sample.ts'
 
 const SAMPLE_MS = 2000
-/** With less WAL between two samples, the writer counts as idle. */
+/** The writer counts as idle with less WAL between two samples. */
 const IDLE_BYTES_MAX = 16 << 10
 /** The next load may be of another kind, so after this time it starts with the shortest distance. */
 const FORGET_MS = 60_000
@@ -82,17 +82,29 @@ export class CheckpointPacer {
   async #step(): Promise<void> {
     if (!this.#isWorthSampling()) return
     const writer = this.#writer
-    const sample = await writer.sample()
+    const sample = await writer.sample().catch(async (error: unknown) => {
+      if (!writer.allowsLongReplay(false)) await this.#apply(DISTANCE_BYTES_MIN)
+      throw error
+    })
     this.#idleMs = sample.end - (this.#last?.end ?? 0) < IDLE_BYTES_MAX ? this.#idleMs + SAMPLE_MS : 0
     this.#last = sample
     const hasLongReplay = this.longReplay !== undefined
     const adapted = this.#adapt(sample)
     const isAllowed = writer.allowsLongReplay(sample.needsRestart) && this.#idleMs < FORGET_MS
-    const [before, next] = [this.#distanceBytes, isAllowed ? adapted : DISTANCE_BYTES_MIN]
-    this.#distanceBytes = next
-    if (next !== before) await writer.reconfigure()
+    await this.#apply(isAllowed ? adapted : DISTANCE_BYTES_MIN)
     // PostgreSQL would wait for the next WAL file, or for `checkpoint_timeout`.
     if (hasLongReplay && (this.#idleMs > 0 || !isAllowed)) await this.checkpoint()
+  }
+
+  async #apply(distanceBytes: number): Promise<void> {
+    const before = this.#distanceBytes
+    if (distanceBytes === before) return
+    this.#distanceBytes = distanceBytes
+    await this.#writer.reconfigure().catch((error: unknown) => {
+      // The next step tries again.
+      this.#distanceBytes = before
+      throw error
+    })
   }
 
   #adapt(sample: WriteSample): number {

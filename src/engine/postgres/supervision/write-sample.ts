@@ -2,7 +2,7 @@
 import { WAL_PAGE_BYTES, WalBlocks } from '../files/wal-blocks.ts'
 import type { Query } from '../sql/session.ts'
 
-/** About a hundred small transactions. */
+/** The WAL of about a hundred small transactions. */
 const TAIL_BYTES = 16 * WAL_PAGE_BYTES
 
 const pageWrites = (major: number): string =>
@@ -15,7 +15,8 @@ const sampleQuery = (major: number): string => `
     (SELECT count(*) FROM pg_ls_dir('pg_wal') AS name WHERE name ~ '^[0-9A-F]{24}$')::float8
       * pg_size_bytes(current_setting('wal_segment_size')) AS "walBytes",
     pg_size_bytes(current_setting('shared_buffers'))::float8 AS "bufferBytes",
-    EXISTS (SELECT FROM pg_replication_slots) OR EXISTS (SELECT FROM pg_prepared_xacts) AS "needsRestart",
+    EXISTS (SELECT FROM pg_replication_slots) OR EXISTS (SELECT FROM pg_prepared_xacts)
+      OR EXISTS (SELECT FROM pg_settings WHERE pending_restart) OR NOT current_setting('data_checksums')::bool AS "needsRestart",
     CASE WHEN file_offset >= ${TAIL_BYTES} THEN pg_read_binary_file(
       'pg_wal/' || file_name, file_offset - file_offset % ${WAL_PAGE_BYTES} - ${TAIL_BYTES}, ${TAIL_BYTES}, true
     ) END AS tail
@@ -31,7 +32,7 @@ export interface WriteSample {
   /** The size of all WAL files. */
   readonly walBytes: number
   readonly bufferBytes: number
-  /** Whether a reader would have to restart to take over (`promotion-plan.ts`). */
+  /** Whether a reader would have to restart to take over (`planPromotion`, `checkStandby`). */
   readonly needsRestart: boolean
 }
 

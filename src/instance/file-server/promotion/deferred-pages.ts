@@ -6,6 +6,7 @@ import type { PromotionPlan } from '../../../engine/interface/promotion-plan.ts'
 import type { Eventual } from '../../../filesystem/interface/eventual.ts'
 import type { FileOperations } from '../../../filesystem/interface/file-operations.ts'
 import { readBytes } from '../../../filesystem/read-bytes.ts'
+import { SerialQueue } from '../../../system/time/serial-queue.ts'
 import { forEachAtOnce } from './at-once.ts'
 import type { Pair } from './node-map.ts'
 
@@ -22,6 +23,7 @@ export class DeferredPages {
   /** Each page's offset, with the operation that is storing it. */
   readonly #pages: Map<number, Promise<unknown> | undefined>
   readonly #end: number
+  readonly #writes = new SerialQueue()
 
   private constructor(file: PagedFile, offsets: readonly number[]) {
     this.#file = file
@@ -51,13 +53,15 @@ export class DeferredPages {
     })
   }
 
-  /** Runs a write of the engine. Its version of a page is the newest, and saves the copy. */
-  async write(offset: number, length: number, write: () => Eventual<number>): Promise<number> {
-    const isWaitingPage =
-      length === this.#file.pageBytes && this.#pages.has(offset) && this.#pages.get(offset) === undefined
-    if (isWaitingPage) return this.#storeBy(offset, async () => write())
-    await this.store(offset, length)
-    return write()
+  /** Runs the engine's writes in their order. Its version of a page is the newest, and saves the copy. */
+  write(offset: number, length: number, write: () => Eventual<number>): Promise<number> {
+    return this.#writes.run(async () => {
+      const isWaitingPage =
+        length === this.#file.pageBytes && this.#pages.has(offset) && this.#pages.get(offset) === undefined
+      if (isWaitingPage) return this.#storeBy(offset, async () => write())
+      await this.store(offset, length)
+      return write()
+    })
   }
 
   #storeBy<T>(offset: number, operation: () => Promise<T>): Promise<T> {

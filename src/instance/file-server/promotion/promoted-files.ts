@@ -160,8 +160,12 @@ export class PromotedFiles implements FileOperations {
   /** Hot path. */
   write(target: Ino, offset: number, bytes: Uint8Array, onAccepted?: () => void, isUpdate?: boolean): Eventual<number> {
     if (this.firstCheckpoint?.isDeferred(target)) return this.firstCheckpoint.write(target, offset, bytes)
-    const write = () => this.#volume.write(this.#changedInode(target), offset, bytes, onAccepted, isUpdate)
-    return this.firstCheckpoint?.pagesOf(target)?.write(offset, bytes.length, write) ?? write()
+    const pages = this.firstCheckpoint?.pagesOf(target)
+    if (pages === undefined) return this.#volume.write(this.#changedInode(target), offset, bytes, onAccepted, isUpdate)
+    // A write that fails leaves its page deferred, so it must not have been acknowledged.
+    return pages.write(offset, bytes.length, () =>
+      this.#volume.write(this.#changedInode(target), offset, bytes, undefined, isUpdate),
+    )
   }
 
   copyRange(source: Ino, offset: number, target: Ino, targetOffset: number, length: number): Eventual<number> {
