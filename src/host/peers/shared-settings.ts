@@ -15,6 +15,7 @@ const NAMES = [
   'BOREALIS_ROOT_KEY_COMMAND',
   'BOREALIS_KMS_KEY',
   'BOREALIS_DOMAIN',
+  'BOREALIS_RECORD_FORMAT',
 ] as const
 
 /** Hashes by name, as values may contain secrets. */

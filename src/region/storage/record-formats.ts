@@ -1,5 +1,6 @@
 /** Chooses the record format of the region's writers: the newest that its storage nodes, hosts and paired regions all read. */
-import { FIRST_RECORD_FORMAT, RECORD_FORMAT } from '../../protocol/record.ts'
+import { FIRST_RECORD_FORMAT } from '../../protocol/record.ts'
+import { recordFormatMax } from '../../storage/zone/real-format-limit.ts'
 import { readRecordFormat, writeRecordFormat } from '../../volume/fleet/record-format.ts'
 import type { Registry } from '../../volume/registry/registry.ts'
 
@@ -9,7 +10,7 @@ export type LogReader = { readonly recordFormat?: number } | undefined
 /** An unresponsive reader keeps the format from rising, but does not lower it. */
 const chooseRecordFormat = (current: number, readers: readonly LogReader[]): number =>
   Math.min(
-    RECORD_FORMAT,
+    recordFormatMax(),
     ...readers.map((each) => (each === undefined ? current : (each.recordFormat ?? FIRST_RECORD_FORMAT))),
   )
 
@@ -47,7 +48,7 @@ export class RecordFormats {
       this.#current = undefined
       await writeRecordFormat(registry, format)
     }
-    if (format < current)
+    if (format < Math.min(current, recordFormatMax()))
       say('a host or a paired region runs an older version: history takes more space until it is upgraded')
     this.#current = format
   }

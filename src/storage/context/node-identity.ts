@@ -2,7 +2,7 @@
 import { VolumeError } from '../../protocol/errors.ts'
 import type { NodeId } from '../../protocol/lsn.ts'
 import type { Disk } from '../disk/disk.ts'
-import { readState, writeState } from '../disk/durable-state.ts'
+import { guardState, readState, writeState } from '../disk/durable-state.ts'
 import type { NodeConfig, NodeDependencies } from './node-port.ts'
 
 export interface NodeIdentity {
@@ -38,4 +38,14 @@ export function loadIdentity(dependencies: NodeDependencies, disk: Disk, config:
   const identity: NodeIdentity = { node: config.node, zone: config.zone, incarnation }
   writeState(disk, IDENTITY_FOLDER, IDENTITY, identity)
   return identity
+}
+
+/** Keeps versions that cannot read deltas with moves from starting on this disk. They would take such deltas for damage. */
+export function refuseOlderVersions(disk: Disk): void {
+  try {
+    guardState(disk, IDENTITY_FOLDER, IDENTITY)
+  } catch (error) {
+    // A node must start on a full disk. Its next start tries again.
+    if (!(error instanceof VolumeError) || error.code !== 'DiskFull') throw error
+  }
 }

@@ -5,7 +5,7 @@ import { crc32 } from 'node:zlib'
 import fc from '../../../test/support/harness/properties.ts'
 import { CrashDisk, PowerLoss } from '../../../test/support/storage/crash-disk.ts'
 import { VolumeError } from '../../protocol/errors.ts'
-import { readState, type StoredState, writeState } from './durable-state.ts'
+import { guardState, readState, type StoredState, writeState } from './durable-state.ts'
 
 const hasCode = (code: string) => (error: unknown) => error instanceof VolumeError && error.code === code
 const read = (disk: CrashDisk): StoredState => readState(disk, 'node', 'promise')
@@ -144,12 +144,20 @@ describe('format 1', () => {
     return bytes
   }
 
-  it('is read, and written as format 2', () => {
+  it('is read and written', () => {
     const disk = new CrashDisk(1)
     disk.plant(A, fixture)
     const state = read(disk)
     assert.deepEqual(state, { status: 'present', value: { epoch: 2, cutoff: 4096 }, sequence: 2, repaired: true })
-    assert.deepEqual(written({ epoch: 1 }, { epoch: 2, cutoff: 4096 }).bytesOf(B), Uint8Array.from(inFormat(2)))
+    assert.deepEqual(written({ epoch: 1 }, { epoch: 2, cutoff: 4096 }).bytesOf(B), Uint8Array.from(fixture))
+  })
+
+  it('becomes format 2 once, with the same value', () => {
+    const disk = written({ epoch: 2, cutoff: 4096 })
+    const [folder = '', name = ''] = A.split(/\/(?=[^/]*$)|\.a$/)
+    for (let starts = 0; starts < 2; starts++) guardState(disk, folder, name)
+    assert.deepEqual(disk.bytesOf(B), Uint8Array.from(inFormat(2)))
+    assert.equal(read(disk).status, 'present')
   })
 
   it('refuses a newer version', () => {

@@ -19,8 +19,9 @@ import type { Disk } from './disk.ts'
 
 const HEADER_BYTES = 32
 const MAGIC = 0x7453_6f42
-/** Format 1 has the same layout. Format 2 keeps 0.4.0 from opening a disk that may have deltas with moves. */
-const FORMAT_VERSION = 2
+const FORMAT_VERSION = 1
+/** The format with the same layout that versions up to 0.4.0 refuse. */
+const GUARDED_VERSION = 2
 /** States are read and written as a whole. The largest, a volume with 1,024 truncations and many pins, has about 100 KiB. */
 export const STATE_BYTES_MAX = 16 * 1024 * 1024
 
@@ -89,6 +90,14 @@ export function writeState(disk: Disk, folder: string, name: string, value: unkn
   replace(disk, folder, name, encode(Math.max(sequenceOf(a), sequenceOf(b)) + 1, value), COPIES)
 }
 
+/** Rewrites a state so that versions up to 0.4.0 refuse it, unless it is absent or damaged. @throws as `writeState` */
+export function guardState(disk: Disk, folder: string, name: string): void {
+  const state = readState(disk, folder, name)
+  const [copy] = readCopies(disk, folder, name)
+  if (state.status !== 'present' || (copy.kind === 'good' && copy.bytes[8] === GUARDED_VERSION)) return
+  replace(disk, folder, name, encode(state.sequence + 1, state.value, GUARDED_VERSION), COPIES)
+}
+
 const temporary = (copy: CopyName): string => `${copy}.tmp`
 const sequenceOf = (copy: Copy): number => (copy.kind === 'missing' ? 0 : (copy.sequence ?? 0))
 const isSame = (copy: Copy, newest: Copy & { kind: 'good' }): boolean =>
@@ -131,7 +140,7 @@ function writeWhole(disk: Disk, path: string, bytes: Uint8Array): void {
   }
 }
 
-function encode(sequence: number, value: unknown): Uint8Array {
+function encode(sequence: number, value: unknown, version = FORMAT_VERSION): Uint8Array {
   const text = JSON.stringify(value)
   invariant(text !== undefined, 'a state cannot be undefined')
   const json = new TextEncoder().encode(text)
@@ -139,7 +148,7 @@ function encode(sequence: number, value: unknown): Uint8Array {
   const bytes = new Uint8Array(HEADER_BYTES + json.length)
   const view = new DataView(bytes.buffer)
   view.setUint32(4, MAGIC, true)
-  view.setUint16(8, FORMAT_VERSION, true)
+  view.setUint16(8, version, true)
   view.setUint32(12, json.length, true)
   writeU64(view, 16, sequence)
   view.setUint32(24, crc32(json), true)
@@ -175,10 +184,10 @@ function checkCopy(bytes: Uint8Array, path: string): Copy {
   if (view.getUint32(0, true) !== crc32(bytes.subarray(4, HEADER_BYTES)) || view.getUint32(4, true) !== MAGIC)
     return unreadable
   const version = view.getUint16(8, true)
-  if (version < 1 || version > FORMAT_VERSION) {
+  if (version !== FORMAT_VERSION && version !== GUARDED_VERSION) {
     throw new VolumeError(
       'UnsupportedFormat',
-      `${path} has format ${version}; this version reads up to ${FORMAT_VERSION}`,
+      `${path} has format ${version}; this version reads up to ${GUARDED_VERSION}`,
     )
   }
   const sequence = readU64(view, 16)

@@ -92,9 +92,7 @@ describe('the state of a node in format 1', () => {
   it('is written', () => {
     const [now, then] = [written(), committed()]
     assert.deepEqual(now.paths(), then.paths())
-    // The first ten bytes have the format of the file, and a checksum that covers it.
-    for (const path of now.paths())
-      assert.deepEqual(now.bytesOf(path)?.subarray(10), then.bytesOf(path)?.subarray(10), path)
+    for (const path of now.paths()) assert.deepEqual(now.bytesOf(path), then.bytesOf(path), path)
   })
 
   it('is read', () => {

@@ -4,7 +4,9 @@ import { rmSync } from 'node:fs'
 import { parentPort, workerData } from 'node:worker_threads'
 import { defaultSockets, formatAddress, listenAs } from '../../ipc/socket.ts'
 import type { NodeId } from '../../protocol/lsn.ts'
+import { FIRST_RECORD_FORMAT } from '../../protocol/record.ts'
 import { logWithTime } from '../../system/log-line.ts'
+import { refuseOlderVersions } from '../context/node-identity.ts'
 import type { NodeOptions } from '../context/node-options.ts'
 import type { CreateNode } from '../context/node-port.ts'
 import { RealDisk } from '../disk/real-disk.ts'
@@ -12,6 +14,7 @@ import { SharedFlush } from '../disk/real-shared-flush.ts'
 import { FaultyDisk } from './faulty-disk.ts'
 import { KeyBoard } from './key-board.ts'
 import { FaultBoard } from './node-faults.ts'
+import { recordFormatMax } from './real-format-limit.ts'
 import type { IdleLimits } from './worker-limits.ts'
 import { WorkerLoop } from './worker-loop.ts'
 
@@ -105,6 +108,7 @@ async function main(settings: NodeWorkerSettings): Promise<void> {
         ),
       ),
     )
+    if (recordFormatMax() > FIRST_RECORD_FORMAT) starting(node, () => refuseOlderVersions(disk))
     return { address, incarnation }
   })
   parentPort?.postMessage(ready)

@@ -16,6 +16,8 @@ type Server = Pick<PlacedCluster, 'host' | 'port'>
 
 /** The last release without network isolation. */
 const RELEASE = '747564c3'
+// A host returns to that release.
+process.env.BOREALIS_RECORD_FORMAT = '1'
 const [API_PORT, FIXED_PORT, HEALTH_PORT, LISTEN_PORT] = [8201, 5440, 8008, 5439]
 const Engine = 'aurora-postgresql'
 const CONNECTED = /^connected$/

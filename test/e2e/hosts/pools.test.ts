@@ -13,6 +13,8 @@ import { checkOut, historyProblem } from '../../support/released-homes/released-
 
 /** The last release without pools. */
 const RELEASE = '747564c3'
+// A host returns to that release.
+process.env.BOREALIS_RECORD_FORMAT = '1'
 const CLIENT_ADDRESS = { postgres: 'SELECT host(inet_client_addr())', mysql: "SELECT SUBSTRING_INDEX(USER(), '@', -1)" }
 const TABLE = ['CREATE SCHEMA IF NOT EXISTS app', 'CREATE TABLE IF NOT EXISTS app.entries (id int PRIMARY KEY)']
 const skip = historyProblem(RELEASE) || (await hostsProblem()) || (await mysqlProblem())
