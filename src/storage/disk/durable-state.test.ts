@@ -154,8 +154,7 @@ describe('format 1', () => {
 
   it('becomes format 2 once, with the same value', () => {
     const disk = written({ epoch: 2, cutoff: 4096 })
-    const [folder = '', name = ''] = A.split(/\/(?=[^/]*$)|\.a$/)
-    for (let starts = 0; starts < 2; starts++) guardState(disk, folder, name)
+    for (let starts = 0; starts < 2; starts++) guardState(disk, 'node', 'promise')
     assert.deepEqual(disk.bytesOf(B), Uint8Array.from(inFormat(2)))
     assert.equal(read(disk).status, 'present')
   })
