@@ -52,7 +52,7 @@ export function nextDistance(distanceBytes: number, last: CheckpointInterval, li
   const steps = Math.floor(Math.min(GROWTH_MAX * last.walBytes, DISTANCE_BYTES_MAX) / DISTANCE_BYTES_MIN)
   let next = Math.max(1, steps) * DISTANCE_BYTES_MIN
   while (next > DISTANCE_BYTES_MIN && !fits(next)) next -= DISTANCE_BYTES_MIN
-  // A manual or timed checkpoint ends an interval early, which is no reason to shorten the next.
+  // A manual or timed checkpoint ends an interval early, so a short interval does not lower the distance.
   return fits(last.walBytes) ? Math.max(next, distanceBytes) : next
 }
 
