@@ -206,6 +206,14 @@ export interface NodeSpaceReport {
   readonly freeBytes: number
 }
 
+/** The compaction that is due on a node. Both sizes are 0 once it has caught up. */
+export interface CompactionBacklog {
+  /** The size of the layers that wait for a merge. */
+  readonly mergeBytes: number
+  /** The estimated size of the expired history that waits for garbage collection. */
+  readonly garbageBytes: number
+}
+
 export interface NodeStatus {
   readonly node: string
   readonly incarnation: string
@@ -217,6 +225,8 @@ export interface NodeStatus {
   readonly isOverloaded?: boolean
   /** The newest record format that it reads. Missing up to 0.4.0. */
   readonly recordFormat?: number
+  /** Missing up to 0.4.0. */
+  readonly compactionBacklog?: CompactionBacklog
   readonly applyDelayMs: number
   readonly freeBytes: number
   readonly logBytes: number

@@ -85,6 +85,19 @@ function collectableShare(ref: LayerRef, cutoff: number): number {
   return Math.min(1, Math.max(0, (cutoff - from) / (ref.hi - from)))
 }
 
+/** The estimated size of a layer's history below the cutoff, and of the versions that it keeps for removed pins. */
+function expiredBytesOf(ref: LayerRef, { cutoff, pins }: Grant): number {
+  const pinned = ref.pinned.reduce((sum, [, n]) => sum + n, 0)
+  const unpinned = ref.pinned.reduce((sum, [at, n]) => (pins.includes(at as Lsn) ? sum : sum + n), 0)
+  return Math.max(0, ref.bytes - ref.liveBytes - pinned) * collectableShare(ref, cutoff) + unpinned
+}
+
+/** The estimated size of the expired history that a collection could process now. Reads no files. */
+export function expiredBytes(layers: LayerSet, grant: Grant): number {
+  const refs = new Set(regions(layers, grant.cutoff).flatMap((region) => [...region.refs]))
+  return Math.round(refs.values().reduce((sum, ref) => sum + expiredBytesOf(ref, grant), 0))
+}
+
 interface Assessment {
   readonly live: number
   readonly garbage: number
@@ -96,7 +109,6 @@ const NOT_DUE: Assessment = { live: 0, garbage: 0, due: false }
 /** Estimates the live data and the garbage of a region. Reads indexes, but no data. */
 function* assess(layers: LayerSet, region: Region, grant: Grant, minBytes: number): Generator<void, Assessment> {
   const { from, to } = region
-  const pins = new Set<number>(grant.pins)
   let history = 0
   let imageLive = 0
   let marked = false
@@ -104,10 +116,7 @@ function* assess(layers: LayerSet, region: Region, grant: Grant, minBytes: numbe
     const bytes = layers.bytesIn(ref, from, to)
     const share = ref.bytes === 0 ? 0 : bytes / ref.bytes
     marked ||= ref.kind === 'delta' && (ref.trims > 0 || ref.zeros > 0)
-    const kept = ref.pinned.filter(([at]) => pins.has(at)).reduce((sum, [, n]) => sum + n, 0)
-    const pinned = ref.pinned.reduce((sum, [, n]) => sum + n, 0)
-    history += Math.max(0, bytes - (ref.liveBytes + pinned) * share) * collectableShare(ref, grant.cutoff)
-    history += (pinned - kept) * share
+    history += expiredBytesOf(ref, grant) * share
     imageLive += ref.liveBytes * share
   }
   // Blocks need not be counted if nothing was trimmed: then the live data is at least the image.

@@ -2,15 +2,16 @@
  * Background work on the layers of one segment: merges, so that a read uses few layers, and garbage collection, so that they need
  * little space.
  */
+import type { CompactionBacklog } from '../../protocol/calls.ts'
 import { invariant } from '../../protocol/errors.ts'
 import { ZERO_LSN } from '../../protocol/lsn.ts'
 import { collect } from './collect.ts'
-import { type Grant, planCollect } from './collect-plan.ts'
+import { expiredBytes, type Grant, planCollect } from './collect-plan.ts'
 import type { LayerEdit } from './layer-ref.ts'
 import type { LayerSet } from './layer-set.ts'
 import { LAYER_TARGET_BYTES } from './layer-writer.ts'
 import { merge } from './merge.ts'
-import { FAN_IN_MAX, mergeDebt, planMerge } from './merge-plan.ts'
+import { FAN_IN_MAX, mergeBacklog, mergeDebt, planMerge } from './merge-plan.ts'
 import type { ParentRead } from './read-block.ts'
 
 export interface CompactionSetting {
@@ -64,6 +65,12 @@ export class Compaction {
     return this.#debt.bytes + this.#garbage
   }
 
+  /** Garbage that the last search has left is not worth collecting, and does not count. Reads no files. */
+  backlog(): CompactionBacklog {
+    const garbageBytes = this.#hasNewGrant() ? expiredBytes(this.#layers, this.#grant) : 0
+    return { mergeBytes: mergeBacklog(this.#layers), garbageBytes }
+  }
+
   /**
    * Runs the most urgent job, which writes at most one file of the target size. Only one job and one flush may run on a layer set at
    * the same time. Yields after about a millisecond of work. Ending it early (`return()`, or an error) removes the file.
@@ -90,11 +97,13 @@ export class Compaction {
     const layers = this.#layers
     if (grant.cutoff === 0 || !this.#shouldSearch()) return undefined
     const { version } = layers
+    const pins = this.#pins
     const plan = yield* planCollect(layers, grant, this.#nextBlock, this.#targetBytes, this.#minGarbageBytes)
     if (plan === undefined) {
-      if (layers.version === version) this.#idle = { version, cutoff: grant.cutoff, pins: this.#pins }
+      if (layers.version === version) this.#idle = { version, cutoff: grant.cutoff, pins }
       return undefined
     }
+    this.#idle = undefined
     this.#garbage = plan.liveBytes + plan.garbageBytes
     try {
       const edit = yield* collect(layers, plan, this.#parentRead)
@@ -106,8 +115,13 @@ export class Compaction {
   }
 
   #shouldSearch(): boolean {
+    return this.#idle?.version !== this.#layers.version || this.#hasNewGrant()
+  }
+
+  /** Whether the grant allows notably more than at the last search that found no garbage. */
+  #hasNewGrant(): boolean {
     const idle = this.#idle
-    if (idle === undefined || idle.version !== this.#layers.version || idle.pins !== this.#pins) return true
+    if (idle === undefined || idle.pins !== this.#pins) return true
     const kept = this.#layers.flushedTo - idle.cutoff
     return this.#grant.cutoff > idle.cutoff && (this.#grant.cutoff - idle.cutoff) * REPEAT_SHARE >= kept
   }

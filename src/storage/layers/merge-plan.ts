@@ -29,20 +29,15 @@ export interface MergePlan {
   readonly level: number
 }
 
-/** The delta layers in a stack that should be merged first, if any. */
-function candidate(
-  slice: LayerSlice,
-  countMin = FAN_IN_MIN,
-): { readonly level: number; readonly run: readonly LayerRef[] } | undefined {
-  const { stack } = slice
+/** The runs of at least `countMin` delta layers of one level in a stack, newest first. */
+function* runsOf({ stack }: LayerSlice, countMin: number): Generator<{ level: number; run: readonly LayerRef[] }> {
   for (let from = 0; from < stack.length; ) {
     const { kind, level } = stack[from]!
     let to = from + 1
     while (to < stack.length && stack[to]!.kind === kind && stack[to]!.level === level) to++
-    if (kind === 'delta' && to - from >= countMin) return { level, run: stack.slice(from, to) }
+    if (kind === 'delta' && to - from >= countMin) yield { level, run: stack.slice(from, to) }
     from = to
   }
-  return undefined
 }
 
 /**
@@ -53,7 +48,7 @@ export function planMerge(layers: LayerSet, targetBytes: number): MergePlan | un
   const slices = layers.slices()
   let best: { level: number; run: readonly LayerRef[]; at: number } | undefined
   for (const [at, slice] of slices.entries()) {
-    const found = candidate(slice)
+    const [found] = runsOf(slice, FAN_IN_MIN)
     if (found === undefined) continue
     const better =
       best === undefined ||
@@ -103,13 +98,18 @@ function extend(
   }
 }
 
+/** The layers that are in a run of at least `countMin`. */
+function layersInRuns(layers: LayerSet, countMin: number): Set<LayerRef> {
+  return new Set(layers.slices().flatMap((slice) => [...runsOf(slice, countMin)].flatMap(({ run }) => run)))
+}
+
+const bytesOf = (refs: Set<LayerRef>): number => refs.values().reduce((sum, ref) => sum + ref.bytes, 0)
+
 /** Whether a merge would gain nothing by waiting for more layers. */
-export const hasFullMerge = (layers: LayerSet): boolean =>
-  layers.slices().some((slice) => candidate(slice, FAN_IN_MAX) !== undefined)
+export const hasFullMerge = (layers: LayerSet): boolean => layersInRuns(layers, FAN_IN_MAX).size > 0
+
+/** The size of the layers whose merge is due. */
+export const mergeBacklog = (layers: LayerSet): number => bytesOf(layersInRuns(layers, FAN_IN_MIN))
 
 /** The size of the layers whose merge is far behind. One that is only due must not stop writers, however large it is. */
-export function mergeDebt(layers: LayerSet): number {
-  const due = new Set<LayerRef>()
-  for (const slice of layers.slices()) for (const ref of candidate(slice, BEHIND_LAYERS)?.run ?? []) due.add(ref)
-  return due.values().reduce((sum, ref) => sum + ref.bytes, 0)
-}
+export const mergeDebt = (layers: LayerSet): number => bytesOf(layersInRuns(layers, BEHIND_LAYERS))

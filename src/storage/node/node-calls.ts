@@ -403,6 +403,7 @@ export class NodeCalls {
         state: this.#space.level === 'full' ? 'full' : 'ready',
         space: this.#space.level,
         isOverloaded: this.#work.isOverloaded,
+        compactionBacklog: this.#work.compactionBacklog(),
         applyDelayMs: this.#work.applyDelayMs,
         freeBytes: this.#node.disk.freeBytes(),
         recordFormat: RECORD_FORMAT,

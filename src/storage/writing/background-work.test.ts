@@ -80,6 +80,19 @@ describe('a merge', () => {
     assert.equal(runJobs(), 1)
   })
 
+  it('is in the backlog of the status until it has run, as is expired history', () => {
+    const { lone, segment, runJobs } = withLayers(7)
+    const backlog = () => lone.call('status', {}).compactionBacklog
+    const layerBytes = () => segment.layers.refs.reduce((sum, { bytes }) => sum + bytes, 0)
+    assert.deepEqual(backlog(), { mergeBytes: layerBytes(), garbageBytes: 0 })
+    lone.nowMs += 1
+    runJobs()
+    lone.call('grant', { volume: STATE.volume, cutoff: segment.flushed, pins: [], grantVersion: 9 })
+    assert.deepEqual(backlog(), { mergeBytes: 0, garbageBytes: layerBytes() })
+    runJobs()
+    assert.deepEqual(backlog(), { mergeBytes: 0, garbageBytes: 0 })
+  })
+
   it('does not wait for more than eight layers', () => {
     assert.equal(withLayers(8).runJobs(), 1)
   })

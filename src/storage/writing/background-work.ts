@@ -4,6 +4,7 @@
  * (SIGMOD 2017, section 3.3: background work is negatively correlated with foreground work).
  */
 
+import type { CompactionBacklog } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { FEW_GROUPS_MAX } from '../../protocol/segment-reports.ts'
 import type { NodeContext } from '../context/node-context.ts'
@@ -124,6 +125,19 @@ export class BackgroundWork {
   /** How long it would take to apply the log that exceeds the target size of memory. */
   get applyDelayMs(): number {
     return this.#applyDelayMs
+  }
+
+  compactionBacklog(): CompactionBacklog {
+    const sum = { mergeBytes: 0, garbageBytes: 0 }
+    for (const segment of this.#scheduled.union(this.#queued)) {
+      if (segment.layers.refs.length === 0) continue
+      const compaction = this.#compactionOf(segment)
+      compaction.setGrant(segment.volume.state)
+      const { mergeBytes, garbageBytes } = compaction.backlog()
+      sum.mergeBytes += mergeBytes
+      sum.garbageBytes += garbageBytes
+    }
+    return sum
   }
 
   schedule(segment: Segment): void {
