@@ -336,6 +336,19 @@ tests:
             exp_annotations:
               summary: The disk of host-2 is more than 90% full
               runbook: docs/operate/alerts.md#borealisdiskfillingup
+  - name: BorealisHistoryWillNotFit
+    interval: 1m
+    input_series:
+      - { series: 'borealis_history_fits{region="r",cluster="shop"}', values: 1x39 0x39 }
+    alert_rule_test:
+      - { alertname: BorealisHistoryWillNotFit, eval_time: 69m }
+      - alertname: BorealisHistoryWillNotFit
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: { region: r, cluster: shop, severity: warning }
+            exp_annotations:
+              summary: The history of shop will not fit on the disk
+              runbook: docs/operate/alerts.md#borealishistorywillnotfit
   - name: BorealisStorageLow
     interval: 1m
     input_series:

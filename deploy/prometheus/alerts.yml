@@ -191,6 +191,13 @@ groups:
         annotations:
           summary: The disk of {{ $labels.host }} is more than 90% full
           runbook: docs/operate/alerts.md#borealisdiskfillingup
+      - alert: BorealisHistoryWillNotFit
+        expr: min by (region, cluster) (borealis_history_fits) == 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: The history of {{ $labels.cluster }} will not fit on the disk
+          runbook: docs/operate/alerts.md#borealishistorywillnotfit
       - alert: BorealisStorageLow
         expr: max by (region) (borealis_storage_level) >= 1
         for: 5m

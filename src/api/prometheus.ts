@@ -37,6 +37,14 @@ const LAG_GAUGES: readonly (readonly [name: string, figure: (lag: NodeLag) => nu
   ],
 ]
 
+const HISTORY_GAUGES = [
+  ['borealis_history_bytes', 'bytes', 'Volume log that a cluster keeps as history, counting one copy.'],
+  ['borealis_history_budget_bytes', 'budgetBytes', 'The history above which a cluster trims what is backed up.'],
+  ['borealis_history_daily_growth_bytes', 'growthBytesPerDay', 'Volume log that a cluster writes in a day.'],
+  ['borealis_history_needed_bytes', 'neededBytes', 'The size at which the history levels off at that growth.'],
+  ['borealis_history_fits', 'fits', '1 if storage has room for that size, otherwise 0.'],
+] as const
+
 export class ApiMetrics {
   readonly #registry = new Registry()
   #collecting: Promise<unknown> = Promise.resolve()
@@ -92,6 +100,7 @@ export class ApiMetrics {
     )
     this.#measureStorage(plane)
     this.#measureCopies(plane)
+    this.#measureHistory(plane)
     this.#countEngines(plane)
     this.#measureLoad(plane)
   }
@@ -126,6 +135,14 @@ export class ApiMetrics {
           const value = figure(lag)
           if (value !== null) gauge.set({ node: lag.node }, value)
         }
+      })
+  }
+
+  #measureHistory(plane: RegionPlane): void {
+    for (const [name, figure, help] of HISTORY_GAUGES)
+      this.#gauge(name, help, ['cluster'], (gauge) => {
+        for (const { cluster, [figure]: value } of plane.storage.history?.values() ?? [])
+          if (value !== null) gauge.set({ cluster }, Number(value))
       })
   }
 

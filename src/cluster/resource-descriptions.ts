@@ -22,6 +22,7 @@ import { isKeyLost } from './decisions/key-problem.ts'
 import { resumesOnDemand } from './decisions/pause.ts'
 import { isBehindUpgrade } from './decisions/secondary.ts'
 import { failedStatus, failsToStart } from './decisions/start-failures.ts'
+import { restorableSinceMs } from './decisions/stored-history.ts'
 import { isUpgrading } from './decisions/upgrade.ts'
 import { refusalsText } from './parameters/parameter-refusals.ts'
 
@@ -100,14 +101,17 @@ const TIME_RECORD_MS = 1000
 
 /** The API offers only the retention period, although more history may still exist. */
 function restorableTimes(
-  { hasData, dataSinceMs, createdMs, pastSinceMs = 0, settings, stoppedMs }: ClusterRecord,
+  cluster: ClusterRecord,
   nowMs: number,
 ): Pick<Cluster['volume'], 'earliestRestorableMs' | 'latestRestorableMs'> {
+  const { hasData, settings, stoppedMs } = cluster
   if (!hasData) return { earliestRestorableMs: null, latestRestorableMs: null }
-  const firstMs = Math.max(dataSinceMs ?? createdMs, pastSinceMs)
+  const firstMs = restorableSinceMs(cluster)
   const lastMs = Math.max(firstMs, (stoppedMs ?? nowMs) - TIME_RECORD_MS)
   const keptMs = lastMs - settings.backupRetentionDays * DAY_MS
-  return { earliestRestorableMs: Math.max(firstMs, keptMs), latestRestorableMs: lastMs }
+  // Backups expire while a cluster is stopped, too.
+  const storedMs = Math.min(cluster.pastSinceMs ?? 0, lastMs, nowMs - settings.backupRetentionDays * DAY_MS)
+  return { earliestRestorableMs: Math.max(firstMs, keptMs, storedMs), latestRestorableMs: lastMs }
 }
 
 function earliestBacktrackMs(

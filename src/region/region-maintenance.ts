@@ -22,6 +22,7 @@ import type { ActivityDelivery } from '../jobs/activity/activity-delivery.ts'
 import type { VolumeId } from '../protocol/lsn.ts'
 import type { InsightsDelivery } from '../services/insights/insights-delivery.ts'
 import type { LogExports } from '../services/logs/log-exports.ts'
+import { isScarce } from '../storage/context/space-level.ts'
 import { messageOf } from '../system/user-error.ts'
 import type { UnreadyCopy } from '../volume/fleet/copy-survey.ts'
 import { FleetHealth } from '../volume/fleet/fleet-health.ts'
@@ -39,6 +40,8 @@ const HEAL_EVERY_MS = 2000
 const HEAL_GROUP_MS = 1
 /** A small part of the days for which history is kept. */
 const RETAIN_EVERY_MS = 300_000
+/** A writer at full speed adds about a tenth of the smallest default budget in this time. */
+const TRIM_EVERY_MS = 5000
 /** A node that is down comes back with the same disk: its data is not moved because of a short absence. */
 const LOST_AFTER_MS = 60_000
 /** Scripts may backtrack a cluster every few seconds. */
@@ -115,6 +118,7 @@ export class RegionMaintenance {
       releaseVolume: (volume) => control.snapshots.releaseVolume(volume),
       // A copy would wait for a silent host, and keep the former volumes of other clusters waiting too.
       canCopy: () => storage.report.space?.level === 'ample' && !options.storageNodes.hasAbsentCopies,
+      isScarce: () => isScarce(storage.report.space?.level ?? 'ample'),
       say: (line) => this.#stopped.signal.aborted || say(line),
     })
   }
@@ -152,6 +156,7 @@ export class RegionMaintenance {
     ])
     // `stop` does not wait for these: they end when the fleet is closed, and the next region continues them.
     void this.#every(healEveryMs, () => health.repair())
+    void this.#every(TRIM_EVERY_MS, () => this.#options.storage.trimHistory())
     void this.#every(MEASURE_HOSTS_EVERY_MS, () => hosts.measureMachines())
     void this.#every(INSIGHTS_EVERY_MS, () => this.#options.insights.run())
     void this.#removeOrphanedVolumes()

@@ -56,6 +56,7 @@ import { InsightsDelivery } from '../services/insights/insights-delivery.ts'
 import { LogExports } from '../services/logs/log-exports.ts'
 import { LogStore } from '../services/logs/log-store.ts'
 import { notificationSettings } from '../services/notifications/notification-settings.ts'
+import { nodeOptionsFrom } from '../storage/context/node-options.ts'
 import { within } from '../system/time/within.ts'
 import { messageOf } from '../system/user-error.ts'
 import { RegistryFile } from '../volume/registry/real-registry-file.ts'
@@ -212,7 +213,12 @@ export class Region {
     const released = new ReleasedVolumes(fleet, say)
     const records = { store, region: space.region, account: accountId(database) }
     this.maintenanceMode = new MaintenanceMode({ records, hosts, say })
-    const storage = new StorageMaintenance({ home, records, volumes, say })
+    const storage = new StorageMaintenance({
+      ...{ home, records, volumes, say },
+      scarceBytes: nodeOptionsFrom(nodeSettings).scarceBytes,
+      hostCount: () => machines.list().length,
+      backups: () => this.control.archives.history,
+    })
 
     // What instances are started with.
     const authority = new Authority(home, database)

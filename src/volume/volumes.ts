@@ -299,7 +299,7 @@ export class Volumes {
   /**
    * Finds the last consistency point at or before a time, to within a second. For a time before the start of a branch,
    * the result is an LSN of the ancestor that it names.
-   * @throws VolumeError `ReadPointTooOld` when the time is before the volume's first record
+   * @throws VolumeError `ReadPointTooOld` when the time is before the first record that the volume has kept
    */
   async lsnAt(id: VolumeId, wallClockMs: number): Promise<Ancestor> {
     const { registry, client } = this.#dependencies
@@ -323,6 +323,8 @@ export class Volumes {
         )
         if (found !== null) return { volume: current.id, lsn: limit === undefined ? found : minLsn(found, limit) }
       }
+      // The time may be in the branch's deleted history. Its parent would answer with the branch point, which is another state.
+      if ((await this.get(current.id)).cutoff > current.base) break
       limit = current.parent === null ? limit : minLsn(current.parent.lsn, limit ?? current.parent.lsn)
       record = current.parent === null ? undefined : await this.get(current.parent.volume)
     }

@@ -7,9 +7,12 @@ import { engineNamed, findEngine } from '../../engine/engines.ts'
 import { reportInstallations } from '../../engine/installation/installation-reports.ts'
 import { generatePassword } from '../../engine/logins/generated-password.ts'
 import type { Home } from '../../host/home/home.ts'
+import type { HistoryBudget } from '../../records/settings/cluster-settings.ts'
 import { defaultInstanceClass } from '../../records/settings/defaults.ts'
 import { ask } from '../../region/commands/control-socket.ts'
-import { UserError } from '../../system/user-error.ts'
+import type { ClusterStatus } from '../../region/status/region-status.ts'
+import { parseBytes } from '../../system/text/size-text.ts'
+import { UsageError, UserError } from '../../system/user-error.ts'
 import {
   waitForClusterDeletion,
   waitForClusterStatus,
@@ -86,6 +89,8 @@ async function create(home: Home, { values, positionals }: Input['create']): Pro
   }).finally(endReports)
 }
 
+const pointText = ({ lsn, time }: NonNullable<ClusterStatus['branchOf']>) => (lsn === null ? time : `LSN ${lsn}`)
+
 async function branch(home: Home, { values, positionals }: Input['branch']): Promise<void> {
   const [source] = positionals
   const name = parseNewClusterName(positionals[1])
@@ -95,7 +100,9 @@ async function branch(home: Home, { values, positionals }: Input['branch']): Pro
   await requireZoneSupport(home, zone)
   await ask(home, 'branch', { source, name, at, ttlMs, zone }, print)
   const { branchOf } = (await ask(home, 'status', {})).clusters.find((each) => each.name === name) ?? {}
-  print(`branch ${name} of ${source} at LSN ${branchOf?.lsn} is ${await availableText(home, name, 'borealis')}`)
+  print(
+    `branch ${name} of ${source} at ${branchOf && pointText(branchOf)} is ${await availableText(home, name, 'borealis')}`,
+  )
   const hint = at !== null && 'lsn' in at ? unixTimeHint(at.lsn) : ''
   if (hint !== '') print(`${branchOf?.lsn} was read as an LSN${hint}`)
   await printDetachment(home, name)
@@ -130,7 +137,7 @@ async function list(home: Home): Promise<void> {
             `${findEngine(Engine)?.shortName ?? Engine} ${EngineVersion}`,
             Status,
             DBClusterMembers.length,
-            source ? `${source.cluster} at LSN ${source.lsn}` : null,
+            source ? `${source.cluster} at ${pointText(source)}` : null,
           ]
         },
       ),
@@ -158,20 +165,29 @@ async function describe(home: Home, { positionals: [name] }: Input['describe']):
 const forwardingMember = ({ GlobalWriteForwardingStatus }: DBCluster) =>
   GlobalWriteForwardingStatus === undefined ? 'EnableLocalWriteForwarding' : 'EnableGlobalWriteForwarding'
 
+function parseBudget(text: string): HistoryBudget | null {
+  const budget = text === 'none' ? null : text === 'auto' ? text : parseBytes(text)
+  if (budget === undefined) throw new UsageError(`--history-budget ${text}: use a size such as 10GiB, auto or none`)
+  return budget
+}
+
+/** Changes the settings that AWS does not have. @returns whether the command has changed only those */
+async function modifyOwnSettings(home: Home, name: string, values: Input['modify']['values']): Promise<boolean> {
+  const { ttl, 'no-ttl': noTtl, 'history-budget': size, 'no-wait': _, ...others } = values
+  const budget = size === undefined ? undefined : parseBudget(size)
+  const changesTtl = ttl !== undefined || noTtl
+  if (changesTtl) await ask(home, 'setTtl', { name, ttlMs: ttl === undefined ? null : parseTtl(ttl) })
+  if (budget !== undefined) await ask(home, 'setHistoryBudget', { name, budget })
+  return (changesTtl || budget !== undefined) && Object.values(others).every((value) => value === false)
+}
+
 async function modify(home: Home, { values, positionals }: Input['modify']): Promise<void> {
   const [name] = positionals
   for (const option of ['insights', 'parallel-query', 'proxy', 'write-forwarding'] as const)
     if (values[option] && values[`no-${option}`]) throw new UserError(`use either --${option} or --no-${option}`)
   const { newScaling, scalingChange } = await import('../input/capacity-options.ts')
   const scaling = scalingChange(values)
-  if (values.ttl !== undefined || values['no-ttl']) {
-    // AWS has no such setting.
-    await ask(home, 'setTtl', { name, ttlMs: values.ttl === undefined ? null : parseTtl(values.ttl) })
-    const others = Object.entries(values).filter(
-      ([option, value]) => value !== false && !['ttl', 'no-ttl', 'no-wait'].includes(option),
-    )
-    if (others.length === 0) return print(`cluster ${name} is changed`)
-  }
+  if (await modifyOwnSettings(home, name, values)) return print(`cluster ${name} is changed`)
   const protection = values['deletion-protection'] || (values['no-deletion-protection'] ? false : undefined)
   const change: ModifyDBClusterMessage = {
     DBClusterIdentifier: name,

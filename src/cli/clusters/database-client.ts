@@ -27,7 +27,9 @@ async function openPast(
   const { parseHistoryPoint } = await import('../../cluster/volumes/history-point.ts')
   const past = await ask(home, 'openPast', { name, at: parseHistoryPoint(text) })
   if (process.stdin.isTTY && process.stdout.isTTY)
-    process.stderr.write(`${name} at LSN ${past.lsn}, read-only: the server ends with this session\n`)
+    process.stderr.write(
+      `${name} ${past.lsn === null ? 'from the backup store' : `at LSN ${past.lsn}`}, read-only: the server ends with this session\n`,
+    )
   return past
 }
 

@@ -143,6 +143,7 @@ export const definition = {
         'no-write-forwarding': { text: 'turn that off; the sessions on readers end' },
         ttl: { value: 'DURATION', text: 'delete the clone after this time, such as `2h`' },
         'no-ttl': { text: 'keep the clone until it is deleted' },
+        'history-budget': { value: 'SIZE', text: 'trim backed-up history above this: `10GiB`, `auto` or `none`' },
         ...NO_WAIT,
       },
       examples: [

@@ -15,6 +15,7 @@ import { deploymentTexts } from './deployment-text.ts'
 import { dsqlText, witnessText } from './dsql-text.ts'
 import { detectionText } from './failure-detection-text.ts'
 import { globalTexts } from './global-text.ts'
+import { historyTexts } from './history-text.ts'
 import { hostsText } from './host-text.ts'
 import { importText } from './import-text.ts'
 import { isolationText } from './isolation-text.ts'
@@ -170,6 +171,7 @@ export function statusText({
     ]),
   ]
   tables.push(
+    ...historyTexts(clusters.flatMap(({ history }) => history ?? [])),
     ...poolTexts(pools),
     ...imports.map(importText),
     ...deploymentTexts(deployments),

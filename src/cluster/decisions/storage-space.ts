@@ -8,6 +8,7 @@
 import { SPACE_LEVELS, type SpaceLevel } from '../../protocol/calls.ts'
 import { sizeText } from '../../system/text/size-text.ts'
 import type { NodeLag } from '../../volume/fleet/copy-survey.ts'
+import type { HistoryFigures } from './history-budget.ts'
 
 export interface NodeSpace {
   readonly node: string
@@ -30,12 +31,22 @@ export interface StorageReport {
   readonly localFreeBytes: number | null
   /** How far the copies on each node are behind. */
   readonly lag?: readonly NodeLag[]
+  /** The data that volumes can add before space is scarce, counting one copy. Negative if it is scarce; null: unknown. */
+  readonly roomBytes?: number | null
+  /** The history of each cluster, by resource id. */
+  readonly history?: ReadonlyMap<string, HistoryFigures>
   /** Change records by the resource id of clusters with a backtrack window. */
   readonly changeRecords?: ReadonlyMap<string, ChangeRecords>
 }
 
 /** How many of a region's nodes a write needs: four of six, two of three, or the only one. */
 export const nodesForWrites = (nodes: number): number => Math.floor(nodes / 2) + 1
+
+const FULL_COPIES = 3
+
+/** Divides the spare bytes of the fullest disk by the number of full copies on it. */
+export const roomBytesOf = (spareBytes: number, nodeCount: number, hostCount: number): number =>
+  Math.floor(spareBytes / Math.ceil(Math.min(FULL_COPIES, nodeCount) / Math.max(1, hostCount)))
 
 const rank = (level: SpaceLevel): number => SPACE_LEVELS.indexOf(level)
 

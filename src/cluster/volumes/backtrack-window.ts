@@ -34,23 +34,25 @@ export function logBytes(from: Lsn, to: Lsn, truncations: readonly Truncation[])
 }
 
 async function startIn(volumes: Volumes, id: VolumeId, timeMs: number): Promise<Lsn> {
-  const { base } = await volumes.get(id)
+  const { base, cutoff } = await volumes.get(id)
+  const first = maxLsn(base, cutoff)
   try {
     const { volume, lsn } = await volumes.lsnAt(id, timeMs)
-    return volume === id ? lsn : base
+    return volume === id ? maxLsn(lsn, first) : first
   } catch (error) {
-    if (error instanceof VolumeError && error.code === 'ReadPointTooOld') return base
+    if (error instanceof VolumeError && error.code === 'ReadPointTooOld') return first
     throw error
   }
 }
 
-async function countSince(volumes: Volumes, cluster: ClusterRecord, sinceMs: number): Promise<number> {
+/** Returns the bytes of log since a time that the volumes of a cluster keep. */
+export async function logBytesSince(volumes: Volumes, cluster: ClusterRecord, sinceMs: number): Promise<number> {
   let bytes = 0
   for (const id of volumesOf(cluster)) {
     const start = await startIn(volumes, id, sinceMs)
     bytes += logBytes(start, await volumes.head(id), (await volumes.get(id)).truncations)
   }
-  return Math.ceil(bytes / RECORD_BYTES)
+  return bytes
 }
 
 export async function countChangeRecords(
@@ -59,7 +61,7 @@ export async function countChangeRecords(
   nowMs: number,
 ): Promise<ChangeRecords> {
   return {
-    stored: await countSince(volumes, cluster, windowStartMs(cluster, nowMs)),
-    created: await countSince(volumes, cluster, nowMs - CREATION_MS),
+    stored: Math.ceil((await logBytesSince(volumes, cluster, windowStartMs(cluster, nowMs))) / RECORD_BYTES),
+    created: Math.ceil((await logBytesSince(volumes, cluster, nowMs - CREATION_MS)) / RECORD_BYTES),
   }
 }

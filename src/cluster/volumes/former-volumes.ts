@@ -5,12 +5,14 @@
  * when their source is deleted. Volumes that started from another former volume are deleted before that one, so nothing is
  * copied for them.
  */
+
 import { parseVolumeName, type VolumeId } from '../../protocol/lsn.ts'
 import type { ClusterRecord, FormerVolume } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { Volumes } from '../../volume/volumes.ts'
 import { currentBacktrack } from '../decisions/backtrack.ts'
+import { restorableSinceMs } from '../decisions/stored-history.ts'
 import { historyStartMs } from './history-retention.ts'
 import { detachVolume, removeVolume } from './volume-removal.ts'
 
@@ -59,6 +61,8 @@ export interface FormerVolumesDependencies {
   releaseVolume(volume: VolumeId): Promise<boolean>
   /** Whether there is space for another copy of the data. */
   canCopy(): boolean
+  /** Whether history is being shortened to free space. Default: no. */
+  isScarce?(): boolean
   readonly say: (line: string) => void
 }
 
@@ -89,7 +93,7 @@ export class FormerVolumes {
 
   /** @returns whether there may be more to do */
   async #takeStep(name: string): Promise<boolean> {
-    const { store, volumes, releaseVolume, canCopy } = this.#dependencies
+    const { store, volumes, releaseVolume, canCopy, isScarce } = this.#dependencies
     const cluster = store.cluster(name)
     const { formerVolumes = [] } = cluster ?? {}
     if (
@@ -100,7 +104,9 @@ export class FormerVolumes {
     )
       return false
     const states = await Promise.all(formerVolumes.map((each) => this.#stateOf(each)))
-    const startMs = historyStartMs(cluster, Date.now())
+    // A trimmed volume still has the times between its last change and its replacement, which its backup lacks.
+    const kept = isScarce?.() ? cluster : { ...cluster, pastSinceMs: restorableSinceMs(cluster) }
+    const startMs = historyStartMs(kept, Date.now())
     const step = planFormerVolumes(states, await this.#countAncestors(cluster), startMs, canCopy())
     if (step === undefined) return false
     if (step.do === 'detach') {

@@ -9,7 +9,10 @@ import type { Volumes } from '../../volume/volumes.ts'
 import { parseTime } from './history-time.ts'
 
 /** A cluster. `formerVolumes` are those that it had before backtracks, oldest first. */
-export type HistorySource = Pick<ClusterRecord, 'name' | 'volume' | 'formerVolumes'>
+export type HistorySource = Pick<ClusterRecord, 'name' | 'volume' | 'formerVolumes' | 'storedHistory'> & {
+  /** `historyStartMs`, from which on one of these volumes was in use. */
+  readonly startMs?: number
+}
 
 /**
  * The version of data that a cluster had before an upgrade to another major version.
@@ -65,13 +68,24 @@ const TEN_YEARS_MS = 10 * 365 * 86_400_000
 /** The writer records the time once a second. */
 const TIME_RECORD_MS = 1000
 
+/** A branch has the state of its branch point until its first record. Its source may have trimmed that time. */
+async function locateInUse(volumes: Volumes, id: VolumeId, timeMs: number): Promise<Ancestor> {
+  const found = await volumes.lsnAt(id, timeMs).catch((error: unknown) => {
+    if (!(error instanceof VolumeError) || error.code !== 'ReadPointTooOld') throw error
+  })
+  if (found?.volume === id) return found
+  const { parent, base, cutoff } = await volumes.get(id)
+  if (parent === null || cutoff > base) throw new VolumeError('ReadPointTooOld', 'that time is no longer kept')
+  return { volume: id, lsn: base }
+}
+
 /**
  * Finds the state that clients saw at a time. Until a backtrack, they saw that of an earlier volume, also at times that were
  * rewound over. An LSN belongs to the current volume and its ancestors.
  */
 async function locate(
   volumes: Volumes,
-  { volume: id, formerVolumes = [] }: HistorySource,
+  { volume: id, formerVolumes = [], startMs = Number.POSITIVE_INFINITY }: HistorySource,
   point: HistoryPoint | undefined,
 ): Promise<Ancestor> {
   if (point === undefined) return { volume: id, lsn: await newestLsn(volumes, id) }
@@ -79,11 +93,13 @@ async function locate(
   const { timeMs } = point
   if (timeMs > Date.now()) throw new UserError(`${timeText(timeMs)} is in the future: choose an earlier time`)
   const former = formerVolumes.find(({ untilMs }) => timeMs < untilMs)
-  if (former === undefined) return volumes.lsnAt(id, timeMs)
+  const find = (volume: VolumeId) =>
+    timeMs >= startMs ? locateInUse(volumes, volume, timeMs) : volumes.lsnAt(volume, timeMs)
+  if (former === undefined) return find(id)
   // The time before a backtrack finds everything that was committed, and not only what precedes the last record of the time.
   return timeMs + TIME_RECORD_MS >= former.untilMs
     ? { volume: former.volume, lsn: await volumes.head(former.volume) }
-    : volumes.lsnAt(former.volume, timeMs)
+    : find(former.volume)
 }
 
 /** Seconds or milliseconds since 1970 look like LSNs. @returns a hint when the number is a time of the last ten years */
@@ -97,6 +113,14 @@ const timeText = (ms: number): string => new Date(ms).toISOString()
 
 const pointText = (point: HistoryPoint): string => ('lsn' in point ? `LSN ${point.lsn}` : timeText(point.timeMs))
 
+/** Explains to commands that need the volume how to get at a time that was trimmed. */
+export const onlyInStoreText = (name: string, timeMs: number): string =>
+  `only the backup store has ${name} at ${timeText(timeMs)}: restore it with borealis cluster branch ${name} NEW --at ${timeText(timeMs)}`
+
+/** Whether `openHistoryView` has failed because the point is no longer kept. */
+export const isTooOld = (error: unknown): boolean =>
+  error instanceof UserError && error.cause instanceof VolumeError && error.cause.code === 'ReadPointTooOld'
+
 /**
  * Opens a view of a cluster's volume. Its data is kept until the view is closed.
  * @param point undefined: the head of the volume
@@ -107,7 +131,7 @@ export async function openHistoryView(
   source: HistorySource,
   point: HistoryPoint | undefined,
 ): Promise<VolumeView> {
-  const { name, volume } = source
+  const { name, volume, storedHistory: stored } = source
   try {
     const { volume: ancestor, lsn: at } = await locate(volumes, source, point)
     return await volumes.view(ancestor, at, { isFixed: true })
@@ -121,10 +145,13 @@ export async function openHistoryView(
         },
       )
     if (error.code === 'ReadPointTooOld') {
+      if ('timeMs' in point && stored !== undefined && stored.fromMs <= point.timeMs && point.timeMs <= stored.untilMs)
+        throw new UserError(onlyInStoreText(name, point.timeMs), { cause: error })
       const { cutoff } = await volumes.get(volume)
       const kept = cutoff === 0 ? 'a later point' : `a point from LSN ${cutoff} on`
+      const times = stored === undefined ? '' : `, or restore a time from ${timeText(stored.fromMs)} on`
       const hint = 'lsn' in point ? unixTimeHint(point.lsn) : ''
-      throw new UserError(`${name} has no history as early as ${pointText(point)}: choose ${kept}${hint}`, {
+      throw new UserError(`${name} has no history as early as ${pointText(point)}: choose ${kept}${times}${hint}`, {
         cause: error,
       })
     }

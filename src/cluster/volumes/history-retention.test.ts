@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { it } from 'node:test'
 import { hasCode, openNew, put, valueIn, writeDurably } from '../../../test/support/storage/blocks.ts'
 import { LocalFleet } from '../../../test/support/storage/local-fleet.ts'
+import { openHistoryView } from './history-point.ts'
 import { collectHistoryBefore, shortenedHistoryStart } from './history-retention.ts'
 
 const DAY_MS = 86_400_000
@@ -80,4 +81,28 @@ it('a volume without history can be read after a restart of all nodes', async ()
   await client.volumes.open(id)
   await fleet.announced()
   assert.equal(await valueIn(view, 5), 5)
+})
+
+it("a time in a branch's deleted history is refused, and not answered with its branch point", async () => {
+  using fleet = await LocalFleet.start({ wallClockMs: BEGIN_MS })
+  const { volumes } = fleet.client()
+  const source = await openNew(fleet)
+  await writeDurably(source, put(5, 1))
+  await fleet.pass(2000)
+  const volume = await volumes.branch(source.volume.volume)
+  const unused = await volumes.branch(volume)
+  const writer = await volumes.open(volume)
+  await writeDurably(writer, put(5, 2))
+  await fleet.pass(2000)
+  const timeMs = fleet.wallClockMs
+  const valueAt = async (id: typeof volume) =>
+    valueIn(await openHistoryView(volumes, { name: 'copy', volume: id, startMs: timeMs }, { timeMs }), 5)
+  assert.equal(await valueAt(volume), 2)
+  for (let i = 0; i < 600; i++) await writeDurably(writer, put(5, 3 + (i % 200)))
+  await fleet.pass(2000)
+  await collectHistoryBefore(volumes, volume, fleet.wallClockMs)
+  await fleet.pass(10_000)
+  await assert.rejects(volumes.lsnAt(volume, timeMs), hasCode('ReadPointTooOld'))
+  await assert.rejects(valueAt(volume), /copy has no history as early as/)
+  assert.equal(await valueAt(unused), 1)
 })

@@ -2,15 +2,17 @@
  * The history of a cluster is kept for its backup retention period, or for its backtrack window if that is longer. Older history
  * is deleted, except what branches, pins and open views need.
  */
+
 import { VolumeError } from '../../protocol/errors.ts'
 import type { Lsn, VolumeId } from '../../protocol/lsn.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import type { ClusterSettings } from '../../records/settings/cluster-settings.ts'
 import type { Volumes } from '../../volume/volumes.ts'
+import { unexpiredRange } from '../decisions/stored-history.ts'
 
 const DAY_MS = 86_400_000
 /** A shorter history is not shortened any further. */
-const HISTORY_MS_MIN = 60_000
+export const HISTORY_MS_MIN = 60_000
 
 /**
  * When storage runs low, the older half of the history is deleted, and after a while the older half of the rest.
@@ -25,12 +27,15 @@ export const keptMs = ({ backupRetentionDays, backtrackSeconds = 0 }: ClusterSet
 
 /** Older history does not come back when the settings keep it for longer than before. */
 export function withLongerHistory(before: ClusterRecord, after: ClusterRecord, nowMs: number): ClusterRecord {
+  const { storedHistory: _, ...rest } = after
+  const storedHistory = unexpiredRange(before, nowMs)
+  const cluster = { ...rest, ...(storedHistory && { storedHistory }) }
   const earlierMs = keptMs(before.settings)
-  if (keptMs(after.settings) <= earlierMs) return after
-  return { ...after, pastSinceMs: Math.max(after.pastSinceMs ?? 0, nowMs - earlierMs) }
+  if (keptMs(after.settings) <= earlierMs) return cluster
+  return { ...cluster, pastSinceMs: Math.max(after.pastSinceMs ?? 0, nowMs - earlierMs) }
 }
 
-/** The time from which on the history of a cluster is kept. */
+/** The time from which on the volumes of a cluster keep its history. */
 export const historyStartMs = (
   { dataSinceMs, createdMs, pastSinceMs = 0, settings }: ClusterRecord,
   nowMs: number,
@@ -46,10 +51,16 @@ export async function collectHistoryBefore(
   volume: VolumeId,
   beforeMs: number,
 ): Promise<Lsn | undefined> {
+  const cutoff = await cutoffAt(volumes, volume, beforeMs)
+  return cutoff === undefined ? undefined : volumes.collect(volume, cutoff)
+}
+
+/** Returns the highest cutoff that keeps a time; undefined when there is no older history. */
+export async function cutoffAt(volumes: Volumes, volume: VolumeId, timeMs: number): Promise<Lsn | undefined> {
   try {
-    const at = await volumes.lsnAt(volume, beforeMs)
+    const at = await volumes.lsnAt(volume, timeMs)
     // A branch has no history of its own from before its creation: that belongs to its source, which decides how long to keep it.
-    return at.volume === volume ? await volumes.collect(volume, at.lsn) : undefined
+    return at.volume === volume ? at.lsn : undefined
   } catch (error) {
     if (error instanceof VolumeError && error.code === 'ReadPointTooOld') return undefined
     throw error

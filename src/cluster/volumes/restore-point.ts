@@ -1,26 +1,43 @@
 /** Points in the history of a cluster from which a new cluster can start: those at which a database existed. */
+
 import { engineNamed } from '../../engine/engines.ts'
 import { holdsDatabase } from '../../instance/files/history-files.ts'
 import type { BranchPoint, ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import { ControlPlaneError } from '../../records/control-plane-error.ts'
 import { UserError } from '../../system/user-error.ts'
+import type { VolumeView } from '../../volume/reading/volume-view.ts'
 import type { Volumes } from '../../volume/volumes.ts'
-import { earlierVersion, type HistoryPoint, type HistorySource, openHistoryView } from './history-point.ts'
+import { earlierVersion, type HistoryPoint, isTooOld, openHistoryView } from './history-point.ts'
+import { historyStartMs } from './history-retention.ts'
+
+/** Finds a time in the cluster's continuous backup. */
+type FindStored = (timeMs: number) => Promise<BranchPoint | undefined>
 
 /**
  * @param at undefined: the head of the volume
  * @param body runs while the data of the point is kept
+ * @param findStored is asked for a time that the volumes no longer have
  * @throws UserError when the cluster cannot be decrypted, no database existed at the point, or its data is no longer kept
  */
 export async function withHistoryPoint<T>(
   volumes: Volumes,
-  source: HistorySource & Pick<ClusterRecord, 'engine' | 'resourceId' | 'keyProblem'>,
+  source: ClusterRecord,
   at: HistoryPoint | undefined,
   body: (point: BranchPoint) => Promise<T>,
+  findStored?: FindStored,
 ): Promise<T> {
-  const { name, engine, resourceId, keyProblem } = source
+  const { name, engine, resourceId, keyProblem, volume, formerVolumes = [] } = source
   if (keyProblem !== undefined) throw new UserError(`${name} cannot be decrypted: ${keyProblem.reason}`)
-  const view = await openHistoryView(volumes, source, at)
+  const startMs = historyStartMs(source, Date.now())
+  let view: VolumeView
+  try {
+    // Without `storedHistory`, as its errors must not advise the restore that has just failed.
+    view = await openHistoryView(volumes, { name, volume, formerVolumes, startMs }, at)
+  } catch (error) {
+    const stored = isTooOld(error) && at !== undefined && 'timeMs' in at ? await findStored?.(at.timeMs) : undefined
+    if (stored === undefined) throw error
+    return body(stored)
+  }
   try {
     if (!(await holdsDatabase(view, await engineNamed(engine).files.rules())))
       throw new UserError(`${name} had no database yet at LSN ${view.readPoint}: choose a later point`)
@@ -44,9 +61,16 @@ export async function withRestorePoint<T>(
   source: ClusterRecord,
   at: HistoryPoint | number | null,
   body: (point: BranchPoint) => Promise<T>,
+  findStored: FindStored,
 ): Promise<T> {
   try {
-    return await withHistoryPoint(volumes, source, typeof at === 'number' ? { timeMs: at } : (at ?? undefined), body)
+    return await withHistoryPoint(
+      volumes,
+      source,
+      typeof at === 'number' ? { timeMs: at } : (at ?? undefined),
+      body,
+      findStored,
+    )
   } catch (error) {
     if (!(error instanceof UserError)) throw error
     throw new ControlPlaneError('NotRestorable', error.message, { cause: error })

@@ -1,7 +1,8 @@
 /**
  * Watches the free space of a region's storage. It reports when space runs low, and shortens the history of clusters then;
- * otherwise it keeps the history that the retention periods require.
+ * otherwise it keeps the history that the retention periods and budgets allow.
  */
+
 import { statfsSync } from 'node:fs'
 import type { Home } from '../../host/home/home.ts'
 import { freeBytesAt, SpaceReserve } from '../../host/home/space-reserve.ts'
@@ -23,14 +24,17 @@ import {
   INITIAL_REPORTED_SPACE,
   nextReportedSpace,
   type ReportedSpace,
+  roomBytesOf,
   type StorageReport,
   type StorageSpace,
   spaceAdvice,
   storageSpace,
 } from '../decisions/storage-space.ts'
+import { restorableSinceMs } from '../decisions/stored-history.ts'
 import { LimitEvents, type RegionRecords } from '../events/limit-events.ts'
 import { backtrackWindowEvent, countChangeRecords } from './backtrack-window.ts'
-import { collectHistoryBefore, historyStartMs, keptMs, shortenedHistoryStart } from './history-retention.ts'
+import { collectHistoryBefore, keptMs } from './history-retention.ts'
+import { type HistoryBackups, HistoryTrimming } from './history-trimming.ts'
 
 /** Nodes need a while to free the space of deleted history. */
 const SHORTEN_EVERY_MS = 10_000
@@ -39,6 +43,10 @@ export interface StorageMaintenanceDependencies {
   readonly home: Home
   readonly records: RegionRecords
   readonly volumes: Volumes
+  /** @see NodeOptions.scarceBytes */
+  readonly scarceBytes: number
+  hostCount(): number
+  backups(): HistoryBackups
   readonly say: (line: string) => void
 }
 
@@ -51,10 +59,10 @@ const EVENTS = {
 } as const satisfies Record<StorageSpace['level'], EventKind>
 
 /** The others may be incomplete. */
-function largestCopies(nodes: readonly NodeStatus[]): ReadonlyMap<VolumeId, number> {
+function largestCopies(nodes: readonly NodeStatus[], figure: 'bytes' | 'vdl'): ReadonlyMap<VolumeId, number> {
   const largest = new Map<VolumeId, number>()
-  for (const { volume, bytes } of nodes.flatMap(({ volumes }) => volumes))
-    if (bytes !== undefined) largest.set(volume, Math.max(largest.get(volume) ?? 0, bytes))
+  for (const { volume, [figure]: value } of nodes.flatMap(({ volumes }) => volumes))
+    if (value !== undefined) largest.set(volume, Math.max(largest.get(volume) ?? 0, value))
   return largest
 }
 
@@ -62,12 +70,15 @@ export class StorageMaintenance {
   readonly #dependencies: StorageMaintenanceDependencies
   readonly #reserve: SpaceReserve
   readonly #limits: LimitEvents
+  readonly #history: HistoryTrimming
   #space: StorageSpace | null = null
   #reported: ReportedSpace = INITIAL_REPORTED_SPACE
   #localFreeBytes: number | null = null
   /** Change records by resource id. */
   readonly #changeRecords = new Map<string, ChangeRecords>()
   #ownBytes: ReadonlyMap<VolumeId, number> = new Map()
+  #vdls: ReadonlyMap<VolumeId, number> = new Map()
+  #roomBytes: number | null = null
   #lag: readonly NodeLag[] = []
   #shortenAtMs = 0
   #isShortening = false
@@ -77,6 +88,22 @@ export class StorageMaintenance {
     this.#dependencies = dependencies
     this.#reserve = new SpaceReserve(dependencies.home.reserve)
     this.#limits = new LimitEvents(dependencies.records)
+    this.#history = new HistoryTrimming({
+      ...dependencies,
+      store: dependencies.records.store,
+      usage: (cluster) => {
+        const vdls = volumesOf(cluster).flatMap((volume) => this.#vdls.get(volume) ?? [])
+        if (vdls.length === 0) return undefined
+        return { ownBytes: this.ownBytes(cluster) ?? 0, vdl: vdls.reduce((sum, vdl) => sum + vdl) }
+      },
+      disk: () => ({ bytes: this.#diskBytes(), roomBytes: this.#roomBytes }),
+      onShortened: (cluster, startMs) => this.#reportShortened(cluster, startMs),
+    })
+  }
+
+  #diskBytes(): number {
+    const { blocks, bsize } = statfsSync(this.#dependencies.home.zones)
+    return blocks * bsize
   }
 
   get report(): StorageReport {
@@ -85,6 +112,8 @@ export class StorageMaintenance {
       localFreeBytes: this.#localFreeBytes,
       changeRecords: this.#changeRecords,
       lag: this.#lag,
+      roomBytes: this.#roomBytes,
+      history: this.#history.figures,
     }
   }
 
@@ -100,7 +129,10 @@ export class StorageMaintenance {
       space === undefined ? [] : [{ node, level: space, freeBytes }],
     )
     this.#space = storageSpace(spaces, nodeCount)
-    this.#ownBytes = largestCopies(nodes)
+    this.#ownBytes = largestCopies(nodes, 'bytes')
+    this.#vdls = largestCopies(nodes, 'vdl')
+    const { scarceBytes, hostCount } = this.#dependencies
+    this.#roomBytes = this.#space && roomBytesOf(this.#space.freeBytes - scarceBytes, nodeCount, hostCount())
     this.#localFreeBytes = freeBytesAt(this.#dependencies.home.instances)
     if (this.#space === null) return
     const reported = nextReportedSpace(this.#reported, this.#space.level, performance.now())
@@ -109,10 +141,13 @@ export class StorageMaintenance {
     if (hasNewEvent) this.#reportSpace(this.#space)
     if (!isScarce(this.#space.level) || this.#isShortening || performance.now() < this.#shortenAtMs) return
     this.#isShortening = true
-    void this.#shortenHistory().finally(() => {
-      this.#isShortening = false
-      this.#shortenAtMs = performance.now() + SHORTEN_EVERY_MS
-    })
+    void this.#history
+      .shorten(this.#space.level)
+      .catch((error: unknown) => this.#dependencies.say(`storage: ${messageOf(error)}`))
+      .finally(() => {
+        this.#isShortening = false
+        this.#shortenAtMs = performance.now() + SHORTEN_EVERY_MS
+      })
   }
 
   /**
@@ -130,10 +165,9 @@ export class StorageMaintenance {
   }
 
   #reportSpace(space: StorageSpace): void {
-    const { records, say, home } = this.#dependencies
+    const { records, say } = this.#dependencies
     say(spaceAdvice(space) ?? `storage has enough free space again: ${sizeText(space.freeBytes)} are free`)
-    const { blocks, bsize } = statfsSync(home.zones)
-    const size = blocks * bsize
+    const size = this.#diskBytes()
     const percentage = `${Math.round((100 * space.freeBytes) / size)}%`
     const details = { percentage, size: sizeText(size), free: sizeText(space.freeBytes) }
     const writers = records.store.clusters().flatMap(({ writer }) => writer ?? [])
@@ -154,27 +188,20 @@ export class StorageMaintenance {
     }
   }
 
-  /** Deletes the older half of each cluster's history. */
-  async #shortenHistory(): Promise<void> {
-    const { records, volumes, say } = this.#dependencies
-    for (const { name } of records.store.clusters()) {
-      // The record may have changed while the history of other clusters was deleted.
-      const cluster = records.store.cluster(name)
-      const nowMs = Date.now()
-      const startMs = cluster?.stage === 'live' ? shortenedHistoryStart(historyStartMs(cluster, nowMs), nowMs) : null
-      if (cluster === undefined || startMs === null) continue
-      try {
-        // First, so that the API no longer offers times whose data is about to be deleted.
-        records.store.putCluster({ ...cluster, pastSinceMs: startMs })
-        for (const volume of volumesOf(cluster)) await collectHistoryBefore(volumes, volume, startMs)
-        const time = new Date(startMs).toISOString()
-        say(`cluster ${name}: storage is low, and its history now starts at ${time}`)
-        this.#record('pastExpiredEarly', 'cluster', name, { time })
-        this.#checkBacktrackWindow(name)
-      } catch (error) {
-        say(`cluster ${name}: its history cannot be shortened: ${messageOf(error)}`)
-      }
-    }
+  #reportShortened(cluster: ClusterRecord, startMs: number): void {
+    const { name } = cluster
+    const time = new Date(startMs).toISOString()
+    this.#dependencies.say(`cluster ${name}: storage is low, and its history now starts at ${time}`)
+    this.#record(restorableSinceMs(cluster) < startMs ? 'pastOnlyInStore' : 'pastExpiredEarly', 'cluster', name, {
+      time,
+    })
+    this.#checkBacktrackWindow(name)
+  }
+
+  /** @see HistoryTrimming.run */
+  async trimHistory(): Promise<void> {
+    // A region without volumes has no nodes.
+    if (this.#space !== null) await this.#history.run()
   }
 
   #checkBacktrackWindow(name: string): void {
@@ -193,7 +220,8 @@ export class StorageMaintenance {
       const { name, stage, settings, keyProblem } = cluster
       if (stage !== 'live' || keyProblem !== undefined) continue
       try {
-        const startMs = Date.now() - keptMs(settings)
+        // Also completes a trim that an earlier manager has begun.
+        const startMs = Math.max(Date.now() - keptMs(settings), cluster.pastSinceMs ?? 0)
         for (const volume of volumesOf(cluster)) await collectHistoryBefore(volumes, volume, startMs)
         this.#checkBacktrackWindow(name)
         if (settings.backtrackSeconds)

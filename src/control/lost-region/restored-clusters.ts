@@ -125,6 +125,7 @@ const CLUSTER_FIELDS: Fate<ClusterRecord> = {
   hasData: 'reset',
   dataSinceMs: 'reset',
   pastSinceMs: 'reset',
+  storedHistory: 'reset',
   hasShortBacktrackWindow: 'reset',
   pause: 'reset',
   failover: 'reset',

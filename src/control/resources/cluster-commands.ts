@@ -14,7 +14,7 @@ import { recordDecision } from '../../cluster/reconcile/record-decision.ts'
 import { shortenReplay } from '../../cluster/reconcile/requested-checkpoint.ts'
 import { resumeCluster } from '../../cluster/reconcile/resume-cluster.ts'
 import { checkDeletable } from '../../cluster/volumes/cluster-deletion.ts'
-import type { HistoryPoint } from '../../cluster/volumes/history-point.ts'
+import { type HistoryPoint, onlyInStoreText } from '../../cluster/volumes/history-point.ts'
 import { withLongerHistory } from '../../cluster/volumes/history-retention.ts'
 import { withRestorePoint } from '../../cluster/volumes/restore-point.ts'
 import { requirePresentVersion, requireUpgradable, requireVolume } from '../../cluster/volumes/volume-requirement.ts'
@@ -32,7 +32,6 @@ import {
   type ClusterRecord,
   type InstanceRecord,
   isRestoredFrom,
-  type RestoredData,
 } from '../../records/clusters/cluster-records.ts'
 import { versionEvent, versionNamesOf } from '../../records/clusters/cluster-version.ts'
 import type { Cluster, ClusterSpec, RestoreSpec } from '../../records/clusters/descriptions.ts'
@@ -46,7 +45,7 @@ import {
   requireFeature,
   supports,
 } from '../../records/clusters/kind-features.ts'
-import { newBacktrack, newCluster, withRestoredData } from '../../records/clusters/new-records.ts'
+import { newBacktrack, newCluster, storedDataOf, withRestoredData } from '../../records/clusters/new-records.ts'
 import { applyClusterPending, changeableStatuses, splitClusterChange } from '../../records/clusters/settings-change.ts'
 import type { ControlPlaneErrorCode } from '../../records/control-plane-error.ts'
 import { refuse } from '../../records/control-plane-error.ts'
@@ -186,10 +185,12 @@ export abstract class ClusterCommands extends VisibleResources {
     if (!record.hasData) refuse('NotRestorable', `DB cluster ${name} has no data yet.`)
     if (at === null) await this.shared.catchUp(record.volume)
     return new Promise((resolve, reject) => {
-      withRestorePoint(this.options.volumes, record, at, async (point) => {
+      const use = async (point: BranchPoint): Promise<void> => {
         resolve(body(point))
         await this.#untilBranched(point)
-      }).catch(reject)
+      }
+      const findStored = (timeMs: number) => this.shared.archives.history.pointAt(record, timeMs)
+      withRestorePoint(this.options.volumes, record, at, use, findStored).catch(reject)
     })
   }
 
@@ -202,7 +203,7 @@ export abstract class ClusterCommands extends VisibleResources {
    * @param branchOf where the data starts; null: the cluster starts empty
    * @param restored the snapshot that the data comes from, and whether that contains a database
    */
-  createClusterFrom(spec: ClusterSpec, branchOf: BranchPoint | null, restored?: RestoredData): Cluster {
+  createClusterFrom(spec: ClusterSpec, branchOf: BranchPoint | null, restored = storedDataOf(branchOf)): Cluster {
     const { name } = spec
     const { databases, hosts } = this.options
     this.#checkNewCluster(name)
@@ -353,6 +354,8 @@ export abstract class ClusterCommands extends VisibleResources {
   backtrackCluster(name: string, to: BranchPoint, toMs: number | null): Backtrack {
     this.requireFeature(name, 'backtrack')
     const record = this.requireCluster(name, ['available', 'stopped'])
+    if (to.store !== undefined && to.timeMs !== undefined) refuse('NotRestorable', onlyInStoreText(name, to.timeMs))
+    if (record.isRestoring === true) refuse('ClusterState', `DB cluster ${name} is still being restored.`)
     requirePresentVersion(name, to)
     const backtrack = newBacktrack(to, toMs, this.options.volumes.newId())
     this.store.putCluster(addBacktrack(record, backtrack))

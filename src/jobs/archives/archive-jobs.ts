@@ -2,6 +2,7 @@
 
 import { VolumeArchive } from '../../backup/archive/volume-archive.ts'
 import { type VolumeId, volumeName } from '../../protocol/lsn.ts'
+import { isRestoredFrom } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import type { EventKind } from '../../records/events/event-catalog.ts'
 import type { ArnScope } from '../../records/names/arn.ts'
@@ -73,7 +74,7 @@ export class ArchiveJobs {
         .filter(({ wantedBaseId, is }) => wantedBaseId !== null && is === 'active')
         .map(jobOf('continuous backup', 'base', (record) => this.storeBase(record))),
       ...summaries
-        .filter(({ is, volume }) => is === 'deleting' && !this.#options.isStoring(volume))
+        .filter(({ is, volume }) => is === 'deleting' && !this.#options.isStoring(volume) && !this.#isRestored(volume))
         .map(jobOf('deleting the continuous backup', 'expiry', (record) => this.#delete(record))),
       ...readable
         .filter((summary) => isCheckDue(summary, nowMs))
@@ -86,6 +87,11 @@ export class ArchiveJobs {
         run: () => this.#free(location),
       })),
     ]
+  }
+
+  /** Whether a clone of a deleted cluster still reads its archive. */
+  #isRestored(volume: VolumeId): boolean {
+    return this.#options.store.clusters().some((each) => !each.isTemporary && isRestoredFrom(each, volumeName(volume)))
   }
 
   async storeBase(record: ArchiveRecord): Promise<void> {

@@ -15,7 +15,7 @@ export const isCheckDue = ({ is, baseId, checkedMs }: ArchiveSummary, nowMs: num
 
 /** Lets the archive begin again. Its next base backup repairs what cannot be restored. */
 export const markDamaged = (state: ArchiveState, damage: Error): void =>
-  state.change({ checkedMs: Date.now(), problem: damage.message, point: null, base: null })
+  state.change({ checkedMs: Date.now(), damagedMs: Date.now(), problem: damage.message, point: null, base: null })
 
 /** Records the result, and lets a damaged archive begin again. @returns the damage, if any @throws StoreError, VolumeError */
 export async function verifyArchive(

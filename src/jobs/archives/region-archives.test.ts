@@ -4,17 +4,21 @@ import assert from 'node:assert/strict'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { describe, it } from 'node:test'
+import { describe, it, type TestContext } from 'node:test'
 import { createControlTables } from '../../../test/support/api/control-tables.ts'
 import { clusterRecord, VERSION } from '../../../test/support/fakes/cluster-records.ts'
 import { until } from '../../../test/support/harness/waiting.ts'
 import { openNew, put, valueIn, writeDurably } from '../../../test/support/storage/blocks.ts'
 import { type LocalClient, LocalFleet } from '../../../test/support/storage/local-fleet.ts'
 import { RestoringVolume } from '../../backup/snapshots/restoring-volume.ts'
+import { restorableSinceMs } from '../../cluster/decisions/stored-history.ts'
+import { openHistoryView } from '../../cluster/volumes/history-point.ts'
+import { HistoryTrimming } from '../../cluster/volumes/history-trimming.ts'
 import { volumeName } from '../../protocol/lsn.ts'
 import { accountDatabase } from '../../records/accounts/account.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
 import { eventsBetween } from '../../records/events/event-log.ts'
+import type { ClusterSettings } from '../../records/settings/cluster-settings.ts'
 import type { VolumeWriter } from '../../volume/writing/writer.ts'
 import { type ArchiveRecord, putArchiveRecord } from '../snapshots/archive-records.ts'
 import { BackupStores } from '../snapshots/backup-stores.ts'
@@ -384,5 +388,77 @@ describe('the continuous backup of a cluster', () => {
       return home.archives.records().length === 0 && files.length === 1
     })
     assert.deepEqual(home.errors, [])
+  })
+})
+
+describe('a history budget', () => {
+  /** Backs up the values 1 to 3. `trim` is the first round of a new manager, with a budget that nothing fits. */
+  async function prepare(t: TestContext, home: TestHome) {
+    t.mock.method(Date, 'now', () => Math.floor(home.fleet.wallClockMs))
+    const cluster = () => home.store.cluster('demo') ?? assert.fail()
+    home.store.putCluster({ ...cluster(), dataSinceMs: Date.now() })
+    const times = [await home.archived(1), await home.archived(2), await home.archived(3)] as const
+    await home.pass(10)
+    async function trim(settings: Partial<ClusterSettings> = { historyBudget: 1 }) {
+      home.store.putCluster({ ...cluster(), settings: { ...clusterRecord().settings, ...settings } })
+      const trimming = new HistoryTrimming({
+        store: home.store,
+        volumes: home.client.volumes,
+        backups: () => home.archives.history,
+        usage: () => ({ ownBytes: 0, vdl: 0 }),
+        disk: () => ({ bytes: 0, roomBytes: null }),
+        onShortened: () => assert.fail(),
+        say: assert.fail,
+      })
+      await trimming.run()
+      await trimming.settled()
+      const isKept = (timeMs: number) =>
+        openHistoryView(home.client.volumes, cluster(), { timeMs }).then(
+          (view) => view.close().then(() => true),
+          () => false,
+        )
+      return {
+        kept: await Promise.all(times.map(isKept)),
+        offered: times.map((ms) => ms >= restorableSinceMs(cluster())),
+      }
+    }
+    return { cluster, times, trim }
+  }
+  const [ALL, NONE] = [
+    [true, true, true],
+    [false, false, false],
+  ]
+
+  it('applies only on request, spares the backtrack window, and leaves all times restorable', async (t) => {
+    await using home = await TestHome.create()
+    const { cluster, times, trim } = await prepare(t, home)
+    assert.deepEqual((await trim({})).kept, ALL)
+    const backtrackSeconds = Math.ceil((Date.now() - times[1]) / 1000)
+    assert.deepEqual((await trim({ historyBudget: 1, backtrackSeconds })).kept, [false, true, true])
+    assert.deepEqual(await trim(), { kept: NONE, offered: ALL })
+    assert.equal((await home.archives.history.pointAt(cluster(), times[1]))?.store, home.record.store)
+    assert.equal(await home.valueAt(times[1]), 2)
+
+    for (const path of home.files(/\/base-/)) rmSync(path)
+    assert.deepEqual((await trim()).offered, NONE)
+  })
+
+  it('trims nothing while the store is away, only up to a missing object, and nothing corrupt', async (t) => {
+    await using home = await TestHome.create()
+    const { times, trim } = await prepare(t, home)
+    renameSync(home.place, `${home.place}-away`)
+    assert.deepEqual((await trim()).kept, ALL)
+    renameSync(`${home.place}-away`, home.place)
+
+    const timeOf = (path: string): number => Number(path.split('-').at(-1))
+    const logs = home.files(/\/log-/).sort((a, b) => timeOf(a) - timeOf(b))
+    const missing = logs.find((path) => timeOf(path) >= times[1]) ?? assert.fail()
+    const content = readFileSync(missing)
+    rmSync(missing)
+    assert.deepEqual(await trim(), { kept: [false, true, true], offered: ALL })
+
+    writeFileSync(missing, content.fill(0, 50, 60))
+    await home.check()
+    assert.deepEqual(await trim(), { kept: [false, true, true], offered: [false, true, true] })
   })
 })

@@ -32,6 +32,7 @@ import { recordBackupEvent } from '../snapshots/backup-events.ts'
 import { type BackupStores, FREE_BYTES_MIN } from '../snapshots/backup-stores.ts'
 import { describeSource, sourceOf } from '../snapshots/snapshot-source.ts'
 import { ArchiveJobs, type ArchiveKey } from './archive-jobs.ts'
+import { ArchivedHistory } from './archived-history.ts'
 import { LogDestination } from './log-destination.ts'
 import { LogUploads } from './log-uploads.ts'
 import { isChainRestorable, restorableUntilMs, withChainState } from './restorable-time.ts'
@@ -63,6 +64,7 @@ interface Following {
 }
 
 export class RegionArchives {
+  readonly history: ArchivedHistory
   readonly #options: RegionArchivesOptions
   /** Opens the store. */
   readonly #lane: JobLane
@@ -77,6 +79,7 @@ export class RegionArchives {
 
   constructor(options: RegionArchivesOptions) {
     this.#options = options
+    this.history = new ArchivedHistory(options)
     const { store, stores, onChange } = options
     this.#destination = new LogDestination({ database: store.database, stores, onDeletable: onChange })
     this.#jobs = new ArchiveJobs({
@@ -388,7 +391,8 @@ export class RegionArchives {
       const record = summary.is === 'active' && !this.#stopped.signal.aborted ? this.#record(summary) : undefined
       if (record?.state.is === 'active') await this.#compareWithCluster(record, nowMs)
     })
-    if (this.#jobs.isExpiryDue(nowMs)) this.#options.onChange()
+    // A deletion may have waited for a restore.
+    if (this.#jobs.isExpiryDue(nowMs) || this.#summaries().some(({ is }) => is === 'deleting')) this.#options.onChange()
   }
 
   /** Ends an archive whose volume or store is no longer used, and stores changes of the cluster's description. */

@@ -310,9 +310,11 @@ export class RegionAdvisor {
 
     // The oldest restorable time moves on while the first clone is used.
     const oldestMs = (descriptions.cluster(cluster.name)?.volume.earliestRestorableMs ?? nowMs) + HOUR_MS
-    const usualMs = Math.max(nowMs - EARLIER_MS, oldestMs)
+    // A time that was trimmed would have to be downloaded.
+    const usualMs = Math.max(nowMs - EARLIER_MS, oldestMs, (cluster.pastSinceMs ?? 0) + HOUR_MS)
     const earlierMs = request?.earlierMs ?? (usualMs < nowMs - HOUR_MS ? usualMs : null)
-    if (earlierMs === null) say('statements are not compared with the past, as the cluster is less than two hours old')
+    if (earlierMs === null)
+      say('statements are not compared with the past, as the volume has less than two hours of history')
     const { signal } = this.#stopped
     await analyzeStatements(
       {

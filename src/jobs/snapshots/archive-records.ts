@@ -54,6 +54,8 @@ export interface ArchiveRecord extends Owned {
   readonly checkedMs?: number
   /** The problem that the last check found; null when there was none, and after a complete copy has repaired it. */
   readonly problem?: string | null
+  /** When corruption was last found. */
+  readonly damagedMs?: number
 }
 
 export const newArchiveRecord = ({

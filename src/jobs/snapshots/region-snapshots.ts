@@ -165,8 +165,10 @@ export class RegionSnapshots extends SnapshotControl {
         continue
       }
       const cluster = store.cluster(name)
+      if (cluster?.volume !== volume) continue
+      const origin = cluster.restoredFrom && { restoredFrom: { ...cluster.restoredFrom, completedMs: nowMs } }
       // Its history begins when all data is there.
-      if (cluster?.volume === volume) store.putCluster({ ...cluster, isRestoring: false, pastSinceMs: nowMs })
+      store.putCluster({ ...cluster, ...origin, isRestoring: false, pastSinceMs: nowMs })
     }
   }
 

@@ -99,8 +99,8 @@ async function createCopy(
 }
 
 /** Downloads everything before the start, unlike a user's restore: the engine would not read all objects, nor say which is corrupt. */
-async function restoreVolume(
-  { store, clusters, volumes }: CopyDependencies,
+export async function restoreVolume(
+  { store, clusters, volumes }: Pick<CopyDependencies, 'store' | 'clusters' | 'volumes'>,
   name: string,
   signal: AbortSignal,
 ): Promise<ClusterRecord> {

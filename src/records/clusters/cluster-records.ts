@@ -29,6 +29,14 @@ export interface BranchPoint {
   readonly lsn: number
   /** The version of the data, if it is of another major version than that of the cluster: it was upgraded since then. */
   readonly engineVersion?: string
+  /** The backup store, if only the volume's continuous backup has that time. `lsn` is then up to a log object too early. */
+  readonly store?: string
+}
+
+/** Wall clock times, both included. */
+export interface TimeRange {
+  readonly fromMs: number
+  readonly untilMs: number
 }
 
 /** The backup that a new cluster's data comes from. */
@@ -45,6 +53,8 @@ export interface RestoreSource {
   readonly foreign: { readonly region: string; readonly key: string } | null
   /** The volume that the data is read from; undefined: all of it is copied from the backup. */
   readonly parent?: VolumeId
+  /** When all data was copied. The cluster's own backup begins then. */
+  readonly completedMs?: number
 }
 
 /** A backup, and what it contains. */
@@ -230,8 +240,10 @@ export interface ClusterRecord extends Owned {
   readonly hasData: boolean
   /** When `hasData` became true; undefined for clusters of versions that did not record it. */
   readonly dataSinceMs?: number
-  /** The start of the retained history if that is later than the settings say: storage ran low, or the settings were different. */
+  /** The start of the history in the volumes if that is later than the settings say: it was trimmed, or the settings were different. */
   readonly pastSinceMs?: number
+  /** Times that the backup store has without a gap. They extend the history if they reach `pastSinceMs`. */
+  readonly storedHistory?: TimeRange
   /** Whether it was reported that less history exists than the backtrack window requires. */
   readonly hasShortBacktrackWindow?: boolean
   readonly wanted: 'running' | 'stopped'

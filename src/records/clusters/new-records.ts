@@ -1,7 +1,7 @@
 /** The records of new clusters and instances. */
 
 import { randomUUID } from 'node:crypto'
-import type { VolumeId } from '../../protocol/lsn.ts'
+import { type VolumeId, volumeName } from '../../protocol/lsn.ts'
 import { ownedBy } from '../accounts/owner.ts'
 import { newResourceId } from '../names/resource-id.ts'
 import type { ClusterSettings } from '../settings/cluster-settings.ts'
@@ -42,6 +42,13 @@ export function newCluster(
     ...(follows && { secondary: { ...follows, state: { is: 'copying', volume: chosen.volume } } }),
     ...chosen,
   }
+}
+
+/** Returns the backup with the data of a clone; undefined if its source's volume has the data. */
+export function storedDataOf(point: BranchPoint | null): RestoredData | undefined {
+  if (point?.store === undefined) return undefined
+  const { cluster, volume, store, timeMs = null } = point
+  return { snapshot: cluster, id: volumeName(volume), store, archive: { timeMs }, foreign: null, hasData: true }
 }
 
 export function withRestoredData(

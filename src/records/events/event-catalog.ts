@@ -401,6 +401,12 @@ export const EVENTS = {
     'notification',
     'Storage is low, so history from before {time} was deleted: the DB cluster can only be restored to later times.',
   ),
+  pastOnlyInStore: event(
+    'BOREALIS-EVENT-0544',
+    'db-cluster',
+    'notification',
+    'Storage is low, so history from before {time} was deleted from the volume: earlier times are restored from the backup store.',
+  ),
   temporaryFilesLarge: event(
     'BOREALIS-EVENT-0003',
     'db-instance',

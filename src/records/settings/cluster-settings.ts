@@ -17,6 +17,12 @@ export interface ServerlessSettings extends CapacityRange {
   readonly secondsUntilAutoPause?: number
 }
 
+/** Bytes of volume log; `auto`: a share of the disk. */
+export type HistoryBudget = number | 'auto'
+
+/** The least is two log objects of a continuous backup, and the most is eight times the largest volume. */
+export const HISTORY_BUDGET_BYTES = { least: 2 ** 24, most: 2 ** 50 } as const
+
 export interface ClusterSettings extends VersionPolicy, MonitoringSettings {
   /** Name of a DB cluster parameter group. A new one takes effect when each instance is rebooted. */
   readonly parameterGroup: string
@@ -35,6 +41,8 @@ export interface ClusterSettings extends VersionPolicy, MonitoringSettings {
    * least for this time.
    */
   readonly backtrackSeconds?: number
+  /** Limits the history that the volumes keep although it is backed up. Missing in clusters from 0.4.0 or earlier; null: no limit. */
+  readonly historyBudget?: HistoryBudget | null
   /** `hh:mm-hh:mm`, UTC. */
   readonly backupWindow: string
   /** `ddd:hh:mm-ddd:hh:mm`, UTC: when pending changes are applied. */

@@ -54,6 +54,7 @@ export const defaultInstanceSettings = (cluster: ClusterEngine): InstanceSetting
 /** The defaults of a user's cluster, whether the API or a command creates it. */
 export const newClusterSettings = (name: string, cluster: ClusterEngine, port: number): ClusterSettings => ({
   ...defaultClusterSettings(cluster, port),
+  historyBudget: 'auto',
   backupWindow: defaultBackupWindow(name),
   maintenanceWindow: defaultMaintenanceWindow(name),
 })

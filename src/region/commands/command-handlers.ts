@@ -50,6 +50,7 @@ export function regionHandlers(region: Region, commands: RegionCommands) {
     published: () => done(region.endpoints.published()),
     branch: (branch) => done(commands.createBranch(branch)),
     reset: ({ name }) => commands.reset(name),
+    setHistoryBudget: (change) => done(commands.setHistoryBudget(change)),
     setTtl: (ttl) => done(commands.setTtl(ttl)),
     openPast: async (point, _, client, origin) => commands.openPast(point, client, origin),
     backtrack: (request) => commands.backtrack(request),

@@ -46,7 +46,7 @@ import type { LoadReport, LoadRequest } from '../status/load-report.ts'
 import type { RegionStatus } from '../status/region-status.ts'
 import type { LeaseWaiver } from './lease-waiver.ts'
 import type { RecordQuery } from './record-queries.ts'
-import type { BacktrackRequest, BacktrackResult, BranchTtl, PastPoint } from './region-commands.ts'
+import type { BacktrackRequest, BacktrackResult, BranchTtl, BudgetChange, PastPoint } from './region-commands.ts'
 
 /** Arguments and results by command. */
 export interface Commands
@@ -73,6 +73,7 @@ export interface Commands
   load: { argument: LoadRequest; result: LoadReport }
   branch: { argument: NewBranch; result: null }
   setTtl: { argument: BranchTtl; result: null }
+  setHistoryBudget: { argument: BudgetChange; result: null }
   /** Answers when a temporary server with the data as it was answers. It exists until the connection ends. */
   openPast: { argument: PastPoint; result: PastServer }
   /** Answers when the cluster accepts connections with the data of that point. */

@@ -2,7 +2,10 @@
  * The queries with which commands read the control plane's database. On a single machine they open the file, so they also work while the
  * region does not run. With several hosts the active manager answers, as the files of the others are out of date.
  */
+
+import { unexpiredRange } from '../../cluster/decisions/stored-history.ts'
 import type { HistorySource } from '../../cluster/volumes/history-point.ts'
+import { historyStartMs } from '../../cluster/volumes/history-retention.ts'
 import {
   type AccessKey,
   accessKeys,
@@ -57,7 +60,11 @@ const QUERIES = {
   /** @returns null when there is no such cluster */
   history(store: ControlStore, name: string | null): HistorySource | null {
     const cluster = store.cluster(name ?? '')
-    return cluster ? { name: cluster.name, volume: cluster.volume, formerVolumes: cluster.formerVolumes ?? [] } : null
+    if (cluster === undefined) return null
+    const { volume, formerVolumes = [] } = cluster
+    const storedHistory = unexpiredRange(cluster, Date.now())
+    const startMs = historyStartMs(cluster, Date.now())
+    return { name: cluster.name, volume, formerVolumes, startMs, ...(storedHistory && { storedHistory }) }
   },
 
   /** The authorities of the database servers in paired regions, in PEM. */

@@ -7,6 +7,7 @@ import { isStuck } from '../../cluster/decisions/start-failures.ts'
 import { notOpenText } from '../../cluster/reconcile/cluster-waits.ts'
 import type { HistoryPoint } from '../../cluster/volumes/history-point.ts'
 import { backtrackTo, createBranch, type NewBranch, resetBranch, setExpiry } from '../../control/branches.ts'
+import { setHistoryBudget } from '../../control/history-commands.ts'
 import { createEmptyCluster, type NewCluster } from '../../control/new-clusters.ts'
 import { followStore, restoreFromStore, type StoreFollowing, type StoreRestore } from '../../control/store-clusters.ts'
 import { NO_REPLACEMENTS } from '../../instance/messages/instance-report.ts'
@@ -14,6 +15,7 @@ import type { Backtrack, ClusterRecord, InstanceRecord } from '../../records/clu
 import { requireFeature } from '../../records/clusters/kind-features.ts'
 import { roleOf } from '../../records/clusters/writer-group.ts'
 import { CLUSTER_NAME_RULE, isClusterName } from '../../records/names/cluster-name.ts'
+import type { HistoryBudget } from '../../records/settings/cluster-settings.ts'
 import { UserError } from '../../system/user-error.ts'
 import type { ClientHost, PastServer } from '../history/past-servers.ts'
 import type { Region } from '../region.ts'
@@ -22,6 +24,12 @@ import { promoteFollower, type StorePromotion, waitForCopy } from '../secondarie
 export interface BranchTtl {
   readonly name: string
   readonly ttlMs: number | null
+}
+
+export interface BudgetChange {
+  readonly name: string
+  /** null: no limit. */
+  readonly budget: HistoryBudget | null
 }
 
 /** A point in the history of a cluster. */
@@ -193,6 +201,10 @@ export class RegionCommands {
     if (this.#findCluster(name).branchOf === null)
       throw new UserError(`cluster ${name} is not a branch: only branches can end by themselves`)
     setExpiry(this.#region.control, name, ttlMs === null ? undefined : Date.now() + ttlMs)
+  }
+
+  async setHistoryBudget({ name, budget }: BudgetChange): Promise<void> {
+    setHistoryBudget(this.#region.control, this.#findCluster(name), budget)
   }
 
   /** @see PastServers.open */

@@ -2,7 +2,8 @@
  * Temporary database servers that show a cluster as it was: `borealis psql NAME --at TIME`. Each is a reader without a writer,
  * on a view of the volume at an LSN. What it writes itself is on the local disk, so it neither changes nor delays the cluster,
  * and its start takes the same time for every size of the data. It has no record: it exists as long as the command that
- * needs it is connected. It runs on that command's host, which reaches it by its Unix socket.
+ * needs it is connected. It runs on that command's host, which reaches it by its Unix socket. A time that was trimmed is
+ * downloaded first (`restoreState`).
  */
 
 import { randomBytes } from 'node:crypto'
@@ -11,6 +12,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { StartRequests } from '../../cluster/reconcile/start-requests.ts'
 import type { HistoryPoint } from '../../cluster/volumes/history-point.ts'
 import { withHistoryPoint } from '../../cluster/volumes/restore-point.ts'
+import { removeStates, restoreState } from '../../control/history-commands.ts'
 import type { RegionControl } from '../../control/region-control.ts'
 import { type Home, homeAt, instanceFolder } from '../../host/home/home.ts'
 import { freeBytesAt } from '../../host/home/space-reserve.ts'
@@ -43,7 +45,8 @@ export interface PastServer {
   /** Where it also listens, for users with the password of that time. */
   readonly address: string
   readonly port: number
-  readonly lsn: number
+  /** null if the data comes from the backup store. */
+  readonly lsn: number | null
 }
 
 export interface PastServersOptions {
@@ -86,14 +89,15 @@ export class PastServers {
    * @throws UserError
    */
   async open(cluster: ClusterRecord, at: HistoryPoint, client: AbortSignal, origin?: ClientHost): Promise<PastServer> {
-    const { home, machines, volumes } = this.#options
+    const { home, machines, volumes, control } = this.#options
     const host = origin ?? { machine: machines.self, home: home.root }
     if (!cluster.hasData) throw new UserError(`cluster ${cluster.name} has no data yet: try again in a moment`)
     if (this.#servers.size >= SERVERS_MAX)
       throw new UserError(`${SERVERS_MAX} earlier states are open already: end one of these clients first`)
     if (host.machine === machines.self && freeBytesAt(home.instances) < FREE_BYTES_MIN)
       throw new UserError(`the disk of ${home.root} is full: free at least ${FREE_BYTES_MIN >> 20} MiB`)
-    return withHistoryPoint(volumes, cluster, at, (point) => this.#start(cluster, point, client, host))
+    const findStored = (timeMs: number) => control.archives.history.pointAt(cluster, timeMs)
+    return withHistoryPoint(volumes, cluster, at, (point) => this.#start(cluster, point, client, host), findStored)
   }
 
   async #start(cluster: ClusterRecord, point: BranchPoint, client: AbortSignal, host: ClientHost): Promise<PastServer> {
@@ -101,11 +105,17 @@ export class PastServers {
     this.#servers.set(name, '')
     this.#options.machineByName.set(name, host.machine)
     try {
-      await this.#startAtFreeAddress(name, cluster, point)
+      const local = point.store === undefined ? point : await restoreState(this.#options, name, cluster, point, client)
+      await this.#startAtFreeAddress(name, cluster, local)
       await this.#untilAvailable(name, client)
       client.addEventListener('abort', () => void this.#remove(name), { once: true })
       const folder = runFolder(instanceFolder(homeAt(host.home), name))
-      return { host: folder, address: this.#servers.get(name) ?? '', port: cluster.settings.port, lsn: point.lsn }
+      return {
+        host: folder,
+        address: this.#servers.get(name) ?? '',
+        port: cluster.settings.port,
+        lsn: point.store === undefined ? point.lsn : null,
+      }
     } catch (error) {
       await this.#remove(name)
       throw error
@@ -148,10 +158,10 @@ export class PastServers {
   }
 
   async #remove(name: string): Promise<void> {
-    const { hosts, say } = this.#options
+    const { hosts, control, say } = this.#options
     if (!this.#servers.has(name)) return
     try {
-      await hosts.remove(name)
+      await hosts.remove(name).finally(() => removeStates(control, name))
     } catch (error) {
       say(`removing the temporary server ${name}: ${messageOf(error)}`)
     } finally {
@@ -171,6 +181,7 @@ export class PastServers {
     )
     for (const name of left) this.#servers.set(name, '')
     await Promise.all(left.map((name) => this.#remove(name)))
+    removeStates(this.#options.control, PREFIX, [...this.#servers.keys()])
   }
 
   async close(): Promise<void> {

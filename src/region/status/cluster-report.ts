@@ -44,13 +44,13 @@ const timeText = (ms: number | undefined): string | null => (ms === undefined ? 
 
 function branchOf(region: ReportSources, cluster: ClusterRecord): ClusterStatus['branchOf'] {
   if (cluster.branchOf === null) return null
-  const { cluster: name, volume, lsn, timeMs } = cluster.branchOf
+  const { cluster: name, volume, lsn, timeMs, store } = cluster.branchOf
   const source = sourceOf(cluster, region.store.clusters())
   return {
     cluster: source?.name ?? name,
     exists: source !== undefined,
     volume: volumeName(volume),
-    lsn,
+    lsn: store === undefined ? lsn : null,
     time: timeText(timeMs),
   }
 }
@@ -103,6 +103,7 @@ export function clusterOf(
       bytesUsed: bytesUsed ?? (cluster.secondary && seen.get(instances[0]?.name ?? '')?.report?.bytesUsed) ?? null,
       ownBytes: region.storage.ownBytes(cluster),
     },
+    history: region.storage.report.history?.get(cluster.resourceId) ?? null,
     storage: storage === 'waiting' && region.storage.report.space?.level === 'full' ? 'full' : storage,
     master: cluster.masterUser,
     proxy: engineProxy(region.store, cluster) !== undefined,

@@ -1,4 +1,5 @@
 import type { PoolFigures } from '../../api/pool-metrics.ts'
+import type { HistoryFigures } from '../../cluster/decisions/history-budget.ts'
 import type { AutoFailoverStatus } from '../../cluster/global-lease/lease-status.ts'
 import type { MemberStatus } from '../../cluster/multi-master/member-status.ts'
 import type { ClusterWait } from '../../cluster/reconcile/cluster-waits.ts'
@@ -54,6 +55,8 @@ export interface ClusterStatus {
     /** The size of the volume's own data, with its history and counting one copy: a branch owns only its own changes. */
     readonly ownBytes: number | null
   }
+  /** null until it is measured, and while its storage does not respond. */
+  readonly history?: HistoryFigures | null
   readonly storage: string
   readonly master: string
   /** Whether it uses the proxy of its engine. */
@@ -82,7 +85,8 @@ export interface ClusterStatus {
     /** Whether the source still exists. */
     readonly exists: boolean
     readonly volume: string
-    readonly lsn: number
+    /** null if the data came from the backup store. */
+    readonly lsn: number | null
     /** The time that was asked for; null: an LSN, or the newest data. */
     readonly time: string | null
   } | null

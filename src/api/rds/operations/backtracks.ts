@@ -33,7 +33,11 @@ const show = ({ name }: Cluster, { id, requestedMs, toMs, state }: Backtrack): D
 
 const isoTime = (ms: number): string => new Date(ms).toISOString()
 
-function parseTime(input: BacktrackDBClusterMessage, { name, earliestBacktrackMs }: Cluster, nowMs: number): number {
+function parseTime(
+  input: BacktrackDBClusterMessage,
+  { name, earliestBacktrackMs, volume }: Cluster,
+  nowMs: number,
+): number {
   const { BacktrackTo: to, UseEarliestTimeOnPointInTimeUnavailable: usesEarliest = false } = input
   if (to === undefined) throw missingParameter('BacktrackTo')
   if (earliestBacktrackMs === null)
@@ -45,8 +49,9 @@ function parseTime(input: BacktrackDBClusterMessage, { name, earliestBacktrackMs
   if (timeMs > nowMs) throw invalidValue(`BacktrackTo ${isoTime(timeMs)} is in the future.`)
   if (timeMs >= earliestBacktrackMs) return timeMs
   if (usesEarliest) return earliestBacktrackMs
+  const advice = timeMs >= (volume.earliestRestorableMs ?? nowMs) ? ' Use RestoreDBClusterToPointInTime instead.' : ''
   throw invalidValue(
-    `BacktrackTo ${isoTime(timeMs)} is earlier than the earliest backtrack time, ${isoTime(earliestBacktrackMs)}.`,
+    `BacktrackTo ${isoTime(timeMs)} is earlier than the earliest backtrack time, ${isoTime(earliestBacktrackMs)}.${advice}`,
   )
 }
 

@@ -1,0 +1,346 @@
+/** Measures the history of all clusters, trims it to their budgets, and shortens it when space is scarce (decision 0015). */
+import type { SpaceLevel } from '../../protocol/calls.ts'
+import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
+import type { ControlStore } from '../../records/clusters/control-store.ts'
+import { kindOf, supports } from '../../records/clusters/kind-features.ts'
+import { forEachInSlices } from '../../system/time/time-slices.ts'
+import { unlessAborted } from '../../system/time/unless-aborted.ts'
+import { messageOf } from '../../system/user-error.ts'
+import type { Volumes } from '../../volume/volumes.ts'
+import { volumesOf } from '../cluster-kinds.ts'
+import {
+  budgetBytesOf,
+  bytesToKeep,
+  findStartMs,
+  fittingHistories,
+  type HistoryFigures,
+  neededBytesOf,
+  planShortening,
+  WORTHWHILE_BYTES,
+} from '../decisions/history-budget.ts'
+import { rangeBefore, type StoredRange, storedUntilMs } from '../decisions/stored-history.ts'
+import { logBytesSince } from './backtrack-window.ts'
+import { cutoffAt, HISTORY_MS_MIN, historyStartMs, keptMs, shortenedHistoryStart } from './history-retention.ts'
+
+const DAY_MS = 86_400_000
+/** A measurement asks the storage nodes, so an idle cluster gets one only after this much log or time. */
+const MEASURE_AFTER = { bytes: 1 << 20, ms: 300_000 }
+/** A shorter time says nothing about a day. */
+const GROWTH_MS_MIN = 60_000
+/** No budget trims the newest history, in which views and snapshots of the present are being opened. */
+const RECENT_MS = 10_000
+/** A backup has about 9,000 objects for each day. Listing them takes at most this share of the time. */
+const LISTING_SHARE = 20
+/** The longest pause while the store has a gap, or does not respond. */
+const RETRY_MS_MAX = 120_000
+/** How often the store is checked for history that only it has. */
+const AUDIT_EVERY_MS = 3_600_000
+/** A disk that fills cannot wait longer for the store. */
+const SCARCE_LISTING_MS_MAX = 5000
+
+/** The continuous backups of clusters. */
+export interface HistoryBackups {
+  readonly hasStore: boolean
+  /** Lists the cluster's backup in the store. @throws StoreError */
+  ranges(cluster: ClusterRecord): Promise<readonly StoredRange[]>
+  /** Returns when corruption was last found in the cluster's backup. */
+  damagedMs(cluster: ClusterRecord): number | undefined
+}
+
+export interface HistoryTrimmingDependencies {
+  readonly store: ControlStore
+  readonly volumes: Volumes
+  backups(): HistoryBackups
+  /** Returns sums over the cluster's volumes, from the last status of the nodes; undefined if no node has reported any. */
+  usage(cluster: ClusterRecord): { readonly ownBytes: number; readonly vdl: number } | undefined
+  /** `roomBytes`: the history that can be added before space is scarce; null: unknown. */
+  disk(): { readonly bytes: number; readonly roomBytes: number | null }
+  /** Called when scarce space has moved the start of a cluster's history. */
+  onShortened(cluster: ClusterRecord, startMs: number): void
+  readonly say: (line: string) => void
+}
+
+interface Measurement {
+  readonly bytes: number
+  readonly growthBytesPerDay: number | null
+  readonly atMs: number
+  readonly vdl: number
+  readonly pastSinceMs: number | undefined
+}
+
+interface MeasuredCluster extends Measurement {
+  readonly cluster: ClusterRecord
+  readonly ownBytes: number
+}
+
+/** The state of one cluster. Times are of the monotonic clock. */
+interface Tracked {
+  measured?: Measurement
+  listing?: Promise<readonly StoredRange[]> | undefined
+  /** The last listing. `facts` are those whose change makes it outdated. */
+  listed?: { readonly ranges: readonly StoredRange[]; readonly atMs: number; readonly facts: string }
+  listAtMs: number
+  isCutoffBehind?: boolean
+  trimming?: Promise<void> | undefined
+  problem?: { readonly text: string; readonly sinceMs: number } | undefined
+}
+
+const windowMsOf = ({ settings }: ClusterRecord): number => (settings.backtrackSeconds ?? 0) * 1000
+
+export class HistoryTrimming {
+  readonly #dependencies: HistoryTrimmingDependencies
+  /** The keys are resource ids. */
+  readonly #tracked = new Map<string, Tracked>()
+  #figures: ReadonlyMap<string, HistoryFigures> = new Map()
+
+  constructor(dependencies: HistoryTrimmingDependencies) {
+    this.#dependencies = dependencies
+  }
+
+  /** The results of the last `run`, by resource id. */
+  get figures(): ReadonlyMap<string, HistoryFigures> {
+    return this.#figures
+  }
+
+  /** Call it every few seconds. It does not wait for the backup store. */
+  async run(): Promise<void> {
+    const { store, disk } = this.#dependencies
+    for (const id of this.#tracked.keys()) if (store.clusterById(id) === undefined) this.#tracked.delete(id)
+    const measured = await this.#measureAll()
+    const { bytes: diskBytes, roomBytes } = disk()
+    const all = measured.map(({ cluster, bytes, growthBytesPerDay }) => {
+      const tracked = this.#track(cluster)
+      const budgetBytes = this.#budgetBytes(cluster, diskBytes)
+      tracked.trimming ??= this.#maintain(cluster, bytes, budgetBytes).finally(() => {
+        tracked.trimming = undefined
+      })
+      const problem = (bytes > (budgetBytes ?? bytes) && tracked.problem?.text) || null
+      const neededBytes = neededBytesOf({
+        growthBytesPerDay: growthBytesPerDay ?? 0,
+        keptMs: keptMs(cluster.settings),
+        windowMs: windowMsOf(cluster),
+        budgetBytes: problem === null ? budgetBytes : null,
+      })
+      return { cluster, bytes, budgetBytes, growthBytesPerDay, neededBytes, problem }
+    })
+    const fitting = roomBytes === null ? undefined : fittingHistories(all, roomBytes)
+    const figuresOf = (each: (typeof all)[number]): HistoryFigures => ({
+      ...each,
+      cluster: each.cluster.name,
+      since: new Date(historyStartMs(each.cluster, Date.now())).toISOString(),
+      fits: fitting?.has(each) ?? null,
+      ...(each.growthBytesPerDay === null && { neededBytes: null, fits: null }),
+    })
+    const shown = all.filter(({ cluster }) => cluster.isTemporary !== true)
+    this.#figures = new Map(shown.map((each) => [each.cluster.resourceId, figuresOf(each)]))
+  }
+
+  /** Resolves when the trims that `run` has started have ended. */
+  async settled(): Promise<void> {
+    await Promise.all(this.#tracked.values().map(({ trimming }) => trimming))
+  }
+
+  #track({ resourceId }: ClusterRecord): Tracked {
+    return this.#tracked.getOrInsert(resourceId, { listAtMs: 0 })
+  }
+
+  #budgetBytes(cluster: ClusterRecord, diskBytes: number): number | null {
+    const { historyBudget = null } = cluster.settings
+    const isBackedUp = this.#dependencies.backups().hasStore && supports(kindOf(cluster), 'backups')
+    return historyBudget !== null && isBackedUp ? budgetBytesOf(historyBudget, diskBytes) : null
+  }
+
+  // -------------------------------------------------------------- measuring
+
+  #bytesSince(cluster: ClusterRecord, timeMs: number): Promise<number> {
+    return logBytesSince(this.#dependencies.volumes, cluster, timeMs)
+  }
+
+  /** Leaves out clusters whose storage does not respond, which `status` reports elsewhere. */
+  async #measureAll(): Promise<readonly MeasuredCluster[]> {
+    const { store, usage } = this.#dependencies
+    const all: MeasuredCluster[] = []
+    await forEachInSlices(store.clusters(), async ({ resourceId }) => {
+      const cluster = store.clusterById(resourceId)
+      if (cluster?.stage !== 'live' || cluster.keyProblem !== undefined) return
+      const used = usage(cluster)
+      const measured = used && (await this.#measure(cluster, used.vdl).catch(() => undefined))
+      if (used && measured) all.push({ ...measured, cluster, ownBytes: used.ownBytes })
+    })
+    return all
+  }
+
+  async #measure(cluster: ClusterRecord, vdl: number): Promise<Measurement> {
+    const tracked = this.#track(cluster)
+    const { measured: last } = tracked
+    const { pastSinceMs, createdMs, dataSinceMs = createdMs, hasData, isRestoring } = cluster
+    const [atMs, nowMs] = [performance.now(), Date.now()]
+    const startMs = historyStartMs(cluster, nowMs)
+    const spanMs = Math.min(DAY_MS, nowMs - startMs)
+    const hasGrowth = hasData && !isRestoring && nowMs - dataSinceMs >= GROWTH_MS_MIN && spanMs >= RECENT_MS
+    const isCurrent =
+      last !== undefined &&
+      last.pastSinceMs === pastSinceMs &&
+      hasGrowth === (last.growthBytesPerDay !== null) &&
+      Math.abs(vdl - last.vdl) < MEASURE_AFTER.bytes &&
+      atMs - last.atMs < MEASURE_AFTER.ms
+    if (isCurrent) return last
+    const bytes = await this.#bytesSince(cluster, startMs)
+    const recentBytes = spanMs < DAY_MS ? bytes : await this.#bytesSince(cluster, nowMs - DAY_MS)
+    const growthBytesPerDay = hasGrowth ? Math.round((recentBytes * DAY_MS) / spanMs) : null
+    tracked.measured = { bytes, growthBytesPerDay, atMs, vdl, pastSinceMs }
+    return tracked.measured
+  }
+
+  // -------------------------------------------------------------- the backup store
+
+  #factsOf(cluster: ClusterRecord): string {
+    return `${volumesOf(cluster)} ${this.#dependencies.backups().damagedMs(cluster)}`
+  }
+
+  #list(cluster: ClusterRecord): Promise<readonly StoredRange[]> {
+    const tracked = this.#track(cluster)
+    const list = async (): Promise<readonly StoredRange[]> => {
+      const [atMs, facts] = [performance.now(), this.#factsOf(cluster)]
+      const ranges = await this.#dependencies.backups().ranges(cluster)
+      tracked.listed = { ranges, atMs, facts }
+      tracked.listAtMs = atMs + Math.min(RETRY_MS_MAX, LISTING_SHARE * (performance.now() - atMs))
+      return ranges
+    }
+    tracked.listing ??= list().finally(() => {
+      tracked.listing = undefined
+    })
+    return tracked.listing
+  }
+
+  #needsAudit(cluster: ClusterRecord): boolean {
+    const { pastSinceMs = 0, settings } = cluster
+    if (pastSinceMs <= Date.now() - keptMs(settings)) return false
+    const { listed } = this.#track(cluster)
+    return listed?.facts !== this.#factsOf(cluster) || performance.now() - listed.atMs > AUDIT_EVERY_MS
+  }
+
+  /** Records where a cluster's history starts, and what the store has before. @param ranges undefined: unknown */
+  #record({ resourceId }: ClusterRecord, startMs: number, ranges?: readonly StoredRange[]): ClusterRecord | undefined {
+    const { store } = this.#dependencies
+    const cluster = store.clusterById(resourceId)
+    if (cluster?.stage !== 'live') return undefined
+    const { storedHistory: before, ...rest } = cluster
+    const pastSinceMs = Math.max(startMs, cluster.pastSinceMs ?? 0)
+    const storedHistory = ranges === undefined ? before : rangeBefore(ranges, pastSinceMs)
+    const isSame = pastSinceMs === cluster.pastSinceMs && storedHistory === before
+    return isSame ? cluster : store.putCluster({ ...rest, pastSinceMs, ...(storedHistory && { storedHistory }) })
+  }
+
+  async #trim(cluster: ClusterRecord, startMs: number, ranges?: readonly StoredRange[]) {
+    // First, so that the API no longer offers times whose data is about to be deleted.
+    const trimmed = this.#record(cluster, startMs, ranges)
+    if (trimmed !== undefined) await this.#collect(trimmed)
+    return trimmed
+  }
+
+  /** The lease of a reader that follows the log holds the cutoff back for a while, so this may have to be repeated. */
+  async #collect(cluster: ClusterRecord): Promise<void> {
+    const { pastSinceMs = 0 } = cluster
+    const tracked = this.#track(cluster)
+    tracked.isCutoffBehind = true
+    let isBehind = false
+    for (const volume of volumesOf(cluster)) {
+      const wanted = await cutoffAt(this.#dependencies.volumes, volume, pastSinceMs)
+      if (wanted !== undefined && (await this.#dependencies.volumes.collect(volume, wanted)) < wanted) isBehind = true
+    }
+    tracked.isCutoffBehind = isBehind
+  }
+
+  // -------------------------------------------------------------- budgets
+
+  async #maintain(cluster: ClusterRecord, bytes: number, budgetBytes: number | null): Promise<void> {
+    const tracked = this.#track(cluster)
+    // After an error, it is still behind.
+    if (tracked.isCutoffBehind) await this.#collect(cluster).catch(() => {})
+    if (performance.now() < tracked.listAtMs || !cluster.hasData || cluster.isRestoring === true) return
+    let text: string | undefined
+    try {
+      if (this.#needsAudit(cluster)) this.#record(cluster, 0, await this.#list(cluster))
+      if (budgetBytes !== null && bytes > budgetBytes) text = await this.#trimToBudget(cluster, bytes, budgetBytes)
+    } catch (error) {
+      text = messageOf(error)
+    }
+    const nowMs = performance.now()
+    const { sinceMs = nowMs } = tracked.problem ?? {}
+    tracked.problem = text === undefined ? undefined : { text, sinceMs }
+    if (text !== undefined)
+      tracked.listAtMs = Math.max(tracked.listAtMs, nowMs + Math.min(RETRY_MS_MAX, (nowMs - sinceMs) / 2))
+  }
+
+  /** @returns why nothing can be trimmed */
+  async #trimToBudget(cluster: ClusterRecord, bytes: number, budgetBytes: number): Promise<string | undefined> {
+    const nowMs = Date.now()
+    const fromMs = historyStartMs(cluster, nowMs)
+    const windowStartMs = nowMs - Math.max(RECENT_MS, windowMsOf(cluster))
+    if (windowStartMs <= fromMs) return undefined
+    const keptBytes = bytesToKeep(bytes, await this.#bytesSince(cluster, windowStartMs), budgetBytes)
+    if (keptBytes === undefined) return undefined
+    const ranges = await this.#list(cluster)
+    const untilMs = Math.min(windowStartMs, storedUntilMs(ranges, fromMs))
+    if (untilMs === fromMs) return `the backup store lacks the changes after ${new Date(fromMs).toISOString()}`
+    const startMs = await findStartMs((ms) => this.#bytesSince(cluster, ms), keptBytes, fromMs, untilMs)
+    const now = this.#dependencies.store.clusterById(cluster.resourceId)
+    const isUnchanged =
+      now !== undefined &&
+      now.settings.historyBudget === cluster.settings.historyBudget &&
+      windowMsOf(now) === windowMsOf(cluster) &&
+      this.#factsOf(now) === this.#track(cluster).listed?.facts
+    if (isUnchanged) await this.#trim(cluster, startMs, ranges)
+    return undefined
+  }
+
+  // -------------------------------------------------------------- scarce space
+
+  /** Deletes the older half of some histories. Call it again while space is scarce, when the nodes had time to free it. */
+  async shorten(level: SpaceLevel): Promise<void> {
+    const { onShortened, say } = this.#dependencies
+    const measured = await this.#measureAll()
+    const nowMs = Date.now()
+    const all = await Promise.all(
+      measured.map(async (each) => ({ ...each, ...(await this.#assess(each, level, nowMs)) })),
+    )
+    const { of, holders } = planShortening(all, level)
+    for (const { cluster, bytes, fromMs, storedMs, ranges } of holders) {
+      try {
+        const untilMs = of === 'stored' ? storedMs : nowMs - HISTORY_MS_MIN / 2
+        const startMs =
+          of === 'all'
+            ? (shortenedHistoryStart(fromMs, nowMs) ?? fromMs)
+            : await findStartMs((ms) => this.#bytesSince(cluster, ms), bytes / 2, fromMs, untilMs)
+        // The next audit finds out what the store has.
+        if (startMs > storedMs) delete this.#track(cluster).listed
+        const trimmed = await this.#trim(cluster, startMs, ranges)
+        if (trimmed !== undefined) onShortened(trimmed, startMs)
+      } catch (error) {
+        say(`cluster ${cluster.name}: its history cannot be shortened: ${messageOf(error)}`)
+      }
+    }
+  }
+
+  /** Finds out how much of a history is backed up. If the store is slow, the previous listing counts; if it fails, none. */
+  async #assess({ cluster, bytes, ownBytes }: MeasuredCluster, level: SpaceLevel, nowMs: number) {
+    const fromMs = historyStartMs(cluster, nowMs)
+    const canShorten = shortenedHistoryStart(fromMs, nowMs) !== null
+    const unknown = { fromMs, canShorten, storedMs: fromMs, storedBytes: 0, ranges: undefined }
+    const isSmall = bytes < WORTHWHILE_BYTES && (level === 'scarce' || ownBytes < WORTHWHILE_BYTES)
+    if (!canShorten || isSmall) return unknown
+    try {
+      const late = AbortSignal.timeout(SCARCE_LISTING_MS_MAX)
+      const ranges = await unlessAborted(late, this.#list(cluster)).catch(() => {
+        const { listed } = this.#track(cluster)
+        return late.aborted && listed?.facts === this.#factsOf(cluster) ? listed.ranges : undefined
+      })
+      const storedMs = Math.min(storedUntilMs(ranges ?? [], fromMs), nowMs - HISTORY_MS_MIN / 2)
+      const storedBytes = storedMs === fromMs ? 0 : Math.max(0, bytes - (await this.#bytesSince(cluster, storedMs)))
+      return { ...unknown, storedMs, storedBytes, ranges }
+    } catch {
+      return unknown
+    }
+  }
+}
