@@ -39,6 +39,9 @@ const START_MS_MAX = 600_000
 const CHECK_MS = 250
 const ADDRESSES_TRIED = 5
 
+/** Whether a cluster only holds the downloaded data of a server. */
+export const isPastState = ({ name }: ClusterRecord): boolean => name.startsWith(PREFIX)
+
 export interface PastServer {
   /** The folder of its socket. */
   readonly host: string

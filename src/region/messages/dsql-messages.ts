@@ -1,4 +1,5 @@
 /** The commands for DSQL clusters, and their fields in `borealis status --json`. Scripts use those: add fields, but rename none. */
+import type { HistoryFigures } from '../../cluster/decisions/history-budget.ts'
 import type { ClusterWait } from '../../cluster/reconcile/cluster-waits.ts'
 
 export interface DsqlEndpointStatus {
@@ -98,6 +99,8 @@ export interface DsqlClusterStatus {
   readonly waiting: readonly ClusterWait[]
   /** null for a cluster in one region. */
   readonly multiRegion: DsqlMultiRegionStatus | null
+  /** @see ClusterStatus.history */
+  readonly history?: HistoryFigures | null
 }
 
 /** The commands of the control socket for DSQL clusters (`dsql-handlers.ts`). */

@@ -114,6 +114,7 @@ function describe(region: Sources, cluster: DsqlCluster, resolved: HostDescripti
       sessions: reportOf(each)?.connections ?? null,
       overlayBytes: reportOf(each)?.overlayBytes ?? null,
     })),
+    history: region.storage.report.history?.get(cluster.resourceId) ?? null,
     kmsKey: cluster.storageKey.kmsKey,
     keyProblem: cluster.keyProblem?.reason ?? null,
     failure: health?.is === 'failed' ? health.reason : (cluster.dsql.failure ?? null),

@@ -14,12 +14,12 @@ const ENGINES = {
   postgres: {
     client: (name: string, at: string[], sql: string) => ['psql', name, ...at, '-qAtc', sql],
     rows: "SELECT string_agg(id::text, ',' ORDER BY id), (SELECT sum(hashtext(x)) FROM app.filler) FROM app.marks",
-    fill: 'INSERT INTO app.filler SELECT gen_random_uuid()::text || gen_random_uuid() FROM generate_series(1, 8000)',
+    fill: 'INSERT INTO app.filler (x) SELECT gen_random_uuid()::text || gen_random_uuid() FROM generate_series(1, 8000)',
   },
   mysql: {
     client: (name: string, at: string[], sql: string) => ['mysql', name, ...at, '-Nse', sql],
     rows: 'SELECT group_concat(id ORDER BY id), (SELECT sum(crc32(x)) FROM app.filler) FROM app.marks',
-    fill: 'INSERT INTO app.filler WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 800) SELECT to_base64(random_bytes(900)) FROM n',
+    fill: 'INSERT INTO app.filler (x) WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 800) SELECT to_base64(random_bytes(900)) FROM n',
   },
 }
 
@@ -49,7 +49,9 @@ export class HistoryCluster {
   }
 
   async createTables(): Promise<void> {
-    await this.sql('CREATE SCHEMA app; CREATE TABLE app.marks (id int PRIMARY KEY); CREATE TABLE app.filler (x text)')
+    await this.sql(
+      'CREATE SCHEMA app; CREATE TABLE app.marks (id int PRIMARY KEY); CREATE TABLE app.filler (id serial PRIMARY KEY, x text)',
+    )
   }
 
   rows(time?: string): Promise<string> {
