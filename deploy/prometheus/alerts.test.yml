@@ -322,6 +322,20 @@ tests:
             exp_annotations:
               summary: Copies on storage node c1 have not been ready for 15 minutes
               runbook: docs/operate/alerts.md#borealiscopiesbehind
+  - name: BorealisCompactionBehind
+    interval: 1m
+    input_series:
+      - { series: 'borealis_storage_node_compaction_backlog_bytes{region="r",node="a1",kind="merge"}', values: 3000000000x79 }
+      - { series: 'borealis_storage_node_compaction_backlog_bytes{region="r",node="a1",kind="garbage"}', values: 0x39 2000000000x39 }
+    alert_rule_test:
+      - { alertname: BorealisCompactionBehind, eval_time: 69m }
+      - alertname: BorealisCompactionBehind
+        eval_time: 70m
+        exp_alerts:
+          - exp_labels: { region: r, node: a1, severity: warning }
+            exp_annotations:
+              summary: Storage node a1 has had more than 4 GiB to compact for 30 minutes
+              runbook: docs/operate/alerts.md#borealiscompactionbehind
   - name: BorealisDiskFillingUp
     interval: 1m
     input_series:

@@ -184,6 +184,13 @@ groups:
         annotations:
           summary: Copies on storage node {{ $labels.node }} have not been ready for 15 minutes
           runbook: docs/operate/alerts.md#borealiscopiesbehind
+      - alert: BorealisCompactionBehind
+        expr: sum by (region, node) (max by (region, node, kind) (borealis_storage_node_compaction_backlog_bytes)) > 4 * 2^30
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: Storage node {{ $labels.node }} has had more than 4 GiB to compact for 30 minutes
+          runbook: docs/operate/alerts.md#borealiscompactionbehind
       - alert: BorealisDiskFillingUp
         expr: min by (region, host) (borealis_host_disk_free_bytes / borealis_host_disk_bytes) < 0.1
         for: 15m

@@ -101,6 +101,7 @@ export class ApiMetrics {
     this.#measureStorage(plane)
     this.#measureCopies(plane)
     this.#measureHistory(plane)
+    this.#measureCompaction(plane)
     this.#countEngines(plane)
     this.#measureLoad(plane)
   }
@@ -144,6 +145,20 @@ export class ApiMetrics {
         for (const { cluster, [figure]: value } of plane.storage.history?.values() ?? [])
           if (value !== null) gauge.set({ cluster }, Number(value))
       })
+  }
+
+  #measureCompaction(plane: RegionPlane): void {
+    this.#gauge(
+      'borealis_storage_node_compaction_backlog_bytes',
+      'Bytes on a storage node that wait for a merge, or for garbage collection.',
+      ['node', 'kind'],
+      (gauge) => {
+        for (const [node, { mergeBytes, garbageBytes }] of plane.storage.compaction ?? []) {
+          gauge.set({ node, kind: 'merge' }, mergeBytes)
+          gauge.set({ node, kind: 'garbage' }, garbageBytes)
+        }
+      },
+    )
   }
 
   /** Disk space. Alerts should use `borealis_storage_level`, which follows the storage nodes' own limits. */

@@ -64,6 +64,9 @@ function lagText({ lagBytes = null, unreadyCopies = [] }: Omit<StorageNodeFigure
   return problems.length === 0 ? size : `${size} (${problems.join(', ')})`
 }
 
+const backlogText = ({ compactionBacklog: due }: Pick<StorageNodeFigures, 'compactionBacklog'>): string | null =>
+  due ? sizeText(due.mergeBytes + due.garbageBytes) : null
+
 export function statusText({
   home,
   pid,
@@ -157,7 +160,17 @@ export function statusText({
     ...memberTexts(clusters),
     formatTable([['ENDPOINT', 'TYPE', 'NAME'], ...endpoints.map(({ name, type, dnsName }) => [name, type, dnsName])]),
     formatTable([
-      ['STORAGE NODE', 'ZONE', ...(showsHosts ? ['HOST'] : []), 'STATE', 'FREE', 'PID', 'ADDRESS', 'BEHIND'],
+      [
+        'STORAGE NODE',
+        'ZONE',
+        ...(showsHosts ? ['HOST'] : []),
+        'STATE',
+        'FREE',
+        'PID',
+        'ADDRESS',
+        'TO COMPACT',
+        'BEHIND',
+      ],
       ...storageNodes.map(({ id, zone, machine, state: now, freeBytes, pid: process, address, ...figures }) => [
         id,
         zone,
@@ -166,12 +179,13 @@ export function statusText({
         freeBytes === null ? null : sizeText(freeBytes),
         process,
         address,
+        backlogText(figures),
         lagText(figures),
       ]),
     ]),
   ]
   tables.push(
-    ...historyTexts(clusters.flatMap(({ history }) => history ?? [])),
+    ...historyTexts([...clusters, ...dsqlClusters].flatMap(({ history }) => history ?? [])),
     ...poolTexts(pools),
     ...imports.map(importText),
     ...deploymentTexts(deployments),

@@ -5,7 +5,7 @@
  * node runs low.
  */
 
-import { SPACE_LEVELS, type SpaceLevel } from '../../protocol/calls.ts'
+import { type CompactionBacklog, SPACE_LEVELS, type SpaceLevel } from '../../protocol/calls.ts'
 import { sizeText } from '../../system/text/size-text.ts'
 import type { NodeLag } from '../../volume/fleet/copy-survey.ts'
 import type { HistoryFigures } from './history-budget.ts'
@@ -31,6 +31,8 @@ export interface StorageReport {
   readonly localFreeBytes: number | null
   /** How far the copies on each node are behind. */
   readonly lag?: readonly NodeLag[]
+  /** The backlog of each node that reports one. */
+  readonly compaction?: ReadonlyMap<string, CompactionBacklog>
   /** The data that volumes can add before space is scarce, counting one copy. Negative if it is scarce; null: unknown. */
   readonly roomBytes?: number | null
   /** The history of each cluster, by resource id. */

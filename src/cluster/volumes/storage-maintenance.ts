@@ -7,7 +7,7 @@ import { statfsSync } from 'node:fs'
 import type { Home } from '../../host/home/home.ts'
 import { freeBytesAt, SpaceReserve } from '../../host/home/space-reserve.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
-import type { NodeStatus } from '../../protocol/calls.ts'
+import type { CompactionBacklog, NodeStatus } from '../../protocol/calls.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import type { EventKind } from '../../records/events/event-catalog.ts'
@@ -80,6 +80,7 @@ export class StorageMaintenance {
   #vdls: ReadonlyMap<VolumeId, number> = new Map()
   #roomBytes: number | null = null
   #lag: readonly NodeLag[] = []
+  #compaction: ReadonlyMap<string, CompactionBacklog> = new Map()
   #shortenAtMs = 0
   #isShortening = false
   #recording: Promise<void> = Promise.resolve()
@@ -112,6 +113,7 @@ export class StorageMaintenance {
       localFreeBytes: this.#localFreeBytes,
       changeRecords: this.#changeRecords,
       lag: this.#lag,
+      compaction: this.#compaction,
       roomBytes: this.#roomBytes,
       history: this.#history.figures,
     }
@@ -123,6 +125,7 @@ export class StorageMaintenance {
       unready,
       nodes.map(({ node }) => node),
     )
+    this.#compaction = new Map(nodes.flatMap(({ node, compactionBacklog: due }) => (due ? [[node, due]] : [])))
     // Also without any answer, as nodes may be unable to start on a full disk.
     this.#reserve.update()
     const spaces = nodes.flatMap(({ node, space, freeBytes }) =>

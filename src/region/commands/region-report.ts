@@ -7,6 +7,7 @@ import { isRestoredCopy } from '../../jobs/verification/restored-copy.ts'
 import { volumeName } from '../../protocol/lsn.ts'
 import { type ClusterRecord, localNameOf, machineOf } from '../../records/clusters/cluster-records.ts'
 import { forEachInSlices, nextSlice } from '../../system/time/time-slices.ts'
+import { isPastState } from '../history/past-servers.ts'
 import type { Region } from '../region.ts'
 import { rootKeyFile } from '../restore/restore-settings.ts'
 import { clusterOf, instanceOf } from '../status/cluster-report.ts'
@@ -46,7 +47,7 @@ async function describeHost({ machines, store }: Region, machine: string): Promi
 
 /** A node that runs but accepts no writes is shown as `full`. */
 function nodesOf(region: Region): RegionStatus['storageNodes'] {
-  const { space: all, lag = [] } = region.storage.report
+  const { space: all, lag = [], compaction } = region.storage.report
   const nodes = all?.nodes ?? []
   return region.zones.status().map((each) => {
     const space = nodes.find(({ node }) => node === each.id)
@@ -59,7 +60,8 @@ function nodesOf(region: Region): RegionStatus['storageNodes'] {
       lagBytes: bytes,
       unreadyMs: Math.round(unreadyMs),
     }))
-    return { ...each, state, freeBytes: space?.freeBytes ?? null, lagBytes, unreadyCopies }
+    const compactionBacklog = compaction?.get(each.id) ?? null
+    return { ...each, state, freeBytes: space?.freeBytes ?? null, lagBytes, unreadyCopies, compactionBacklog }
   })
 }
 
@@ -83,7 +85,7 @@ export async function buildStatus(region: Region, origin?: CommandOrigin): Promi
   await forEachInSlices(store.clusters(), ({ resourceId }) => {
     const cluster = store.clusterById(resourceId)
     if (cluster === undefined || cluster.dsql !== undefined || cluster.witnessOf !== undefined) return
-    if (isRestoredCopy(cluster)) return
+    if (isRestoredCopy(cluster) || isPastState(cluster)) return
     clusters.push(clusterOf(region, cluster, pauses.get(resourceId) ?? null))
     instances.push(...store.instancesOf(cluster.name).map((each) => instanceOf(region, cluster, each)))
     endpoints.push(...endpointsOf(region, cluster, host?.resolved ?? {}, gatewayAddresses))

@@ -11,7 +11,7 @@ import type { ExternalStatus } from '../../host/interface/client-operations.ts'
 import type { Preset } from '../../instance/failure-detection/timeouts.ts'
 import type { DeploymentDescription } from '../../jobs/blue-green/deployment-description.ts'
 import type { ImportSummary } from '../../jobs/imports/import-status.ts'
-import type { SpaceLevel } from '../../protocol/calls.ts'
+import type { CompactionBacklog, SpaceLevel } from '../../protocol/calls.ts'
 import type { CopyCount } from '../../protocol/group.ts'
 import type { ServerlessCapacity } from '../../records/clusters/descriptions.ts'
 import type { SecondaryProgress, SecondaryState } from '../../records/clusters/secondary.ts'
@@ -204,6 +204,8 @@ export interface StorageNodeFigures {
   readonly freeBytes: number | null
   /** The log that its copies lack; null while it does not answer. Missing in the status of a region that runs an earlier version. */
   readonly lagBytes?: number | null
+  /** null while it does not answer, or runs an earlier version. Missing as above. */
+  readonly compactionBacklog?: CompactionBacklog | null
   /** The copies that cannot acknowledge a write now. Missing as above. */
   readonly unreadyCopies?: readonly (Pick<UnreadyCopy, 'problem' | 'lagBytes' | 'unreadyMs'> & {
     readonly volume: string

@@ -63,6 +63,8 @@ export function historyBudgetSuite(engine: 'postgres' | 'mysql'): void {
     assert.match(await home.succeeds('status'), /^shop +\S+Z +\d+ MiB +16 MiB/m)
     const metrics = await (await fetch(`http://${(await home.status()).api}/metrics`)).text()
     assert.match(metrics, /^borealis_history_budget_bytes\{cluster="shop"\} 16777216$/m)
+    assert.match(metrics, /^borealis_storage_node_compaction_backlog_bytes\{node="a1",kind="garbage"\} \d+$/m)
+    assert.match(await home.succeeds('status'), /^a1 .*:\d+ +\d+ MiB +\d/m)
   })
 
   it('names the restore where a command needs the volume', async () => {
