@@ -2,8 +2,9 @@
  * Chooses the region for the next garbage collection.
  *
  * Garbage is every version except for the newest ones at the cutoff and at each pin, and those that are only visible after the
- * cutoff. A region is a range of blocks with the same bottom layer. It is collected when its garbage is half as large as its live
- * data, or when a quarter of its image was trimmed. So about two bytes are written for each byte that is removed.
+ * cutoff. A region is a range of blocks with the same bottom layer. It is collected when its garbage is half as large as what has
+ * to be rewritten (the live data, and newer history in the same layers), or when a quarter of its image was trimmed. So about
+ * two bytes are written for each byte that is removed.
  */
 import { invariant } from '../../protocol/errors.ts'
 import type { Lsn } from '../../protocol/lsn.ts'
@@ -30,12 +31,9 @@ export interface CollectPlan {
   readonly lo: number
   readonly hi: number
   readonly grant: Grant
-  /** Estimates, in bytes. */
-  readonly liveBytes: number
-  readonly garbageBytes: number
 }
 
-/** Garbage is collected when it is at least half as large as the live data. */
+/** Garbage is collected when it is at least half as large as the data that is rewritten. */
 const GARBAGE_SHARE = 2
 /** Or when a quarter of the image was trimmed. */
 const TRIMMED_SHARE = 4
@@ -85,11 +83,14 @@ function collectableShare(ref: LayerRef, cutoff: number): number {
   return Math.min(1, Math.max(0, (cutoff - from) / (ref.hi - from)))
 }
 
+/** The size of a layer's versions that were not yet expired when it was written. */
+const historyBytesOf = (ref: LayerRef): number =>
+  Math.max(0, ref.bytes - ref.liveBytes - ref.pinned.reduce((sum, [, n]) => sum + n, 0))
+
 /** The estimated size of a layer's history below the cutoff, and of the versions that it keeps for removed pins. */
 function expiredBytesOf(ref: LayerRef, { cutoff, pins }: Grant): number {
-  const pinned = ref.pinned.reduce((sum, [, n]) => sum + n, 0)
   const unpinned = ref.pinned.reduce((sum, [at, n]) => (pins.includes(at as Lsn) ? sum : sum + n), 0)
-  return Math.max(0, ref.bytes - ref.liveBytes - pinned) * collectableShare(ref, cutoff) + unpinned
+  return historyBytesOf(ref) * collectableShare(ref, cutoff) + unpinned
 }
 
 /** The estimated size of the expired history that a collection could process now. Reads no files. */
@@ -100,16 +101,16 @@ export function expiredBytes(layers: LayerSet, grant: Grant): number {
 
 interface Assessment {
   readonly live: number
-  readonly garbage: number
   readonly due: boolean
 }
 
-const NOT_DUE: Assessment = { live: 0, garbage: 0, due: false }
+const NOT_DUE: Assessment = { live: 0, due: false }
 
 /** Estimates the live data and the garbage of a region. Reads indexes, but no data. */
 function* assess(layers: LayerSet, region: Region, grant: Grant, minBytes: number): Generator<void, Assessment> {
   const { from, to } = region
   let history = 0
+  let retained = 0
   let imageLive = 0
   let marked = false
   for (const ref of region.refs) {
@@ -117,11 +118,12 @@ function* assess(layers: LayerSet, region: Region, grant: Grant, minBytes: numbe
     const share = ref.bytes === 0 ? 0 : bytes / ref.bytes
     marked ||= ref.kind === 'delta' && (ref.trims > 0 || ref.zeros > 0)
     history += expiredBytesOf(ref, grant) * share
+    retained += historyBytesOf(ref) * (1 - collectableShare(ref, grant.cutoff)) * share
     imageLive += ref.liveBytes * share
   }
   // Blocks need not be counted if nothing was trimmed: then the live data is at least the image.
   if (!marked && history < minBytes) return NOT_DUE
-  if (!marked && imageLive > 0 && history * GARBAGE_SHARE < imageLive) return NOT_DUE
+  if (!marked && history * GARBAGE_SHARE < imageLive + retained) return NOT_DUE
   const blocks = yield* countBlocks(layers, region, grant.cutoff)
   const { blockBytes } = layers.setting
   const each = blocks.image > 0 && imageLive > 0 ? Math.min(blockBytes, imageLive / blocks.image) : blockBytes
@@ -130,8 +132,8 @@ function* assess(layers: LayerSet, region: Region, grant: Grant, minBytes: numbe
   const trimmed = blocks.imageDead * each
   const due =
     Math.max(garbage, trimmed) >= minBytes &&
-    (garbage * GARBAGE_SHARE >= live || (imageLive > 0 && trimmed * TRIMMED_SHARE >= imageLive))
-  return { live, garbage, due }
+    (garbage * GARBAGE_SHARE >= live + retained || (imageLive > 0 && trimmed * TRIMMED_SHARE >= imageLive))
+  return { live, due }
 }
 
 interface Cursor {
@@ -188,7 +190,7 @@ function* countBlocks(layers: LayerSet, region: Region, cutoff: number): Generat
 
 /**
  * Finds a region whose collection is due. Starts at the block `start` and continues with the first one after the last. Yields
- * between regions.
+ * between regions. Flushes may add layers meanwhile, which the next search covers.
  * @param minBytes regions with less garbage are skipped
  */
 export function* planCollect(
@@ -198,7 +200,6 @@ export function* planCollect(
   targetBytes: number,
   minBytes: number,
 ): Generator<void, CollectPlan | undefined> {
-  const version = layers.version
   const all = regions(layers, grant.cutoff)
   const first = Math.max(
     0,
@@ -209,8 +210,6 @@ export function* planCollect(
     const worth = yield* assess(layers, all[at]!, grant, minBytes)
     if (worth.due) return yield* extend(layers, all, at, worth, grant, targetBytes, minBytes)
     yield
-    // A flush or another job has changed the layers. The next call uses the new ones.
-    if (layers.version !== version) return undefined
   }
   return undefined
 }
@@ -228,14 +227,13 @@ function* extend(
   const { from, hi } = all[at]!
   const inputs = new Set(all[at]!.refs)
   let { to, lo } = all[at]!
-  let { live, garbage } = worth
+  let { live } = worth
   for (let i = at + 1; i < all.length && live < targetBytes; i++) {
     const next = all[i]!
     if (next.from !== to || next.hi !== hi) break
     const more = yield* assess(layers, next, grant, minBytes)
     if (!more.due && layers.bytesIn(next.bottom, next.from, next.to) * SMALL_SHARE >= targetBytes) break
     live += more.live
-    garbage += more.garbage
     to = next.to
     lo = Math.min(lo, next.lo)
     for (const ref of next.refs) inputs.add(ref)
@@ -248,7 +246,5 @@ function* extend(
     lo,
     hi,
     grant,
-    liveBytes: live,
-    garbageBytes: garbage,
   }
 }

@@ -1,6 +1,7 @@
 /** Garbage collection: replaces old versions of blocks by images. */
 import { Chain } from './chain.ts'
 import type { CollectPlan } from './collect-plan.ts'
+import { entryLength } from './entry.ts'
 import { BlockFolder, insertTrims } from './fold-block.ts'
 import type { LayerEdit } from './layer-ref.ts'
 import type { LayerSet } from './layer-set.ts'
@@ -9,15 +10,18 @@ import type { RangeTrim } from './range-trims.ts'
 import type { ParentRead } from './read-block.ts'
 import { openScans, replaceInputs, rewriteBlocks, visibleTrims } from './rewrite.ts'
 
+/** A job ends when it has read this many files' worth, so that it frees space early and merges get their turn. */
+const INPUT_FILES_MAX = 8
+
 /**
  * Runs a job: writes one image layer for the plan's blocks, or for the first of them if they need several files. For each block it
  * keeps all versions that are not visible at the cutoff. The newest versions at the cutoff and at each pin are written as images.
  * Yields after about a millisecond of work. Ending it early removes the file.
  * @param parentRead for a branch: versions of zeros are kept, as they hide blocks of the parent
- * @returns the edit to install
+ * @returns the edit to install, and the size of the entries that it replaces
  * @throws VolumeError `Corrupt`, `DiskFull`, and errors of `parentRead`
  */
-export function* collect(layers: LayerSet, plan: CollectPlan, parentRead?: ParentRead): Generator<void, LayerEdit> {
+export function* collect(layers: LayerSet, plan: CollectPlan, parentRead?: ParentRead): Generator<void, LayerEdit & { readonly inputBytes: number }> {
   const { inputs, fromBlock, toBlock, lo, hi, grant } = plan
   const { cutoff } = grant
   const { disk, blockBytes } = layers.setting
@@ -40,11 +44,14 @@ export function* collect(layers: LayerSet, plan: CollectPlan, parentRead?: Paren
   })
   const fold = new BlockFolder(writer, blockBytes, points, parentRead, layers.collectedTo)
   const versions = new Chain()
+  let inputBytes = 0
   let done = false
   try {
     const stop = yield* rewriteBlocks(scans, writer, targetBytes, (block) => {
+      if (inputBytes >= INPUT_FILES_MAX * targetBytes) return false
       versions.clear()
       for (const scan of scans) if (scan.block === block) scan.pushBlock(versions)
+      for (let i = 0; i < versions.length; i++) inputBytes += entryLength(versions.views[i]!, versions.at[i]!)
       if (trims.length > 0) {
         const covering = trims.filter((t) => t.first <= block && t.end > block)
         if (covering.length > 0) insertTrims(versions, covering)
@@ -54,11 +61,11 @@ export function* collect(layers: LayerSet, plan: CollectPlan, parentRead?: Paren
     })
     const end = stop ?? toBlock
     const empty = writer.groups === 0 && !kept.some((t) => t.first < end)
-    if (empty) return { ...replaceInputs(inputs, fromBlock, end, []), collectedTo: cutoff }
+    if (empty) return { ...replaceInputs(inputs, fromBlock, end, []), collectedTo: cutoff, inputBytes }
     const ref = yield* writer.finish(kept, fromBlock, end)
     done = true
     const image = { ...ref, collectedTo: cutoff, liveBytes: fold.liveBytes, pinned: [...fold.pinned] }
-    return { ...replaceInputs(inputs, fromBlock, end, [image]), collectedTo: cutoff }
+    return { ...replaceInputs(inputs, fromBlock, end, [image]), collectedTo: cutoff, inputBytes }
   } finally {
     if (!done) writer.discard()
   }

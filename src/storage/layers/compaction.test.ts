@@ -183,6 +183,23 @@ describe('compaction', () => {
     w.checkAll()
   })
 
+  it('does not rewrite a long history for each small step of the cutoff', () => {
+    const w = new Compacted({ layerBytes: 20_000 })
+    for (let round = 0; round < 16; round++) {
+      for (let i = 0; i < 400; i++) w.full(i % 20, round + 1)
+      w.flush()
+      w.compact()
+    }
+    const [before, historyBytes] = [w.disk.written, w.layers.fileBytes]
+    for (let step = 1; step <= 100; step++) {
+      w.compaction.setGrant({ cutoff: lsn(Math.floor((w.head * step) / 100)), pins: [] })
+      w.compact()
+    }
+    ok(w.disk.written - before < 2 * historyBytes, `${(w.disk.written - before) / historyBytes} times the history`)
+    ok(w.layers.fileBytes < historyBytes / 20)
+    w.checkAll()
+  })
+
   it('frees the space of trimmed blocks', () => {
     const w = new Compacted()
     const dice = new Dice(1)

@@ -11,7 +11,7 @@ import type { LayerEdit } from './layer-ref.ts'
 import type { LayerSet } from './layer-set.ts'
 import { LAYER_TARGET_BYTES } from './layer-writer.ts'
 import { merge } from './merge.ts'
-import { FAN_IN_MAX, mergeBacklog, mergeDebt, planMerge } from './merge-plan.ts'
+import { FAN_IN_MAX, type MergeBacklog, type MergePlan, mergeBacklog, planMerge } from './merge-plan.ts'
 import type { ParentRead } from './read-block.ts'
 
 export interface CompactionSetting {
@@ -24,6 +24,12 @@ export interface CompactionSetting {
 
 /** A search that found no garbage is repeated when the cutoff has advanced by 1/32 of the retained history. */
 const REPEAT_SHARE = 32
+/** While garbage collection is due, it has to read this many bytes for each flushed one. It removes a third or more, so it catches up. */
+const COLLECT_RATIO = 4
+/** Arrears of this many files are one step of lag. */
+const LAG_STEP_FILES = 8
+/** Writers wait for the arrears beyond this many files. Garbage collection runs at full speed before that. */
+const ARREARS_FILES_MAX = 32
 
 export class Compaction {
   readonly #layers: LayerSet
@@ -37,8 +43,13 @@ export class Compaction {
   /** The state in which the last search found no garbage. */
   #idle: { readonly version: number; readonly cutoff: number; readonly pins: string } | undefined
   #collectNext = false
-  #debt: { readonly version: number; readonly bytes: number } | undefined
-  #garbage = 0
+  #mergedLevel = -1
+  #merges: (MergeBacklog & { readonly version: number }) | undefined
+  /**
+   * The bytes that garbage collection is behind the flushes; undefined while none is due. The size of the garbage would be no
+   * measure for that: a cutoff that jumps must not stop writers.
+   */
+  #arrears: number | undefined
 
   constructor(setting: CompactionSetting) {
     this.#layers = setting.layers
@@ -58,17 +69,43 @@ export class Compaction {
     this.#pins = [...grant.pins].sort((a, b) => a - b).join()
   }
 
-  /** The estimated number of bytes that merges are behind, including those of the current garbage collection. */
-  needed(): number {
+  get #mergeBacklog(): MergeBacklog {
     const { version } = this.#layers
-    if (this.#debt?.version !== version) this.#debt = { version, bytes: mergeDebt(this.#layers) }
-    return this.#debt.bytes + this.#garbage
+    if (this.#merges?.version !== version) this.#merges = { ...mergeBacklog(this.#layers), version }
+    return this.#merges
+  }
+
+  get #mergeLag(): number {
+    return Math.max(0, this.#mergeBacklog.runMax - FAN_IN_MAX)
+  }
+
+  get #collectLag(): number {
+    return (this.#arrears ?? 0) / (LAG_STEP_FILES * this.#targetBytes)
+  }
+
+  /** How far compaction is behind: 0 if it keeps up, and 4 when writers begin to wait for it. */
+  get lag(): number {
+    return Math.max(this.#mergeLag, this.#collectLag)
+  }
+
+  /** Whether a merge would gain nothing by waiting for more layers. */
+  get hasFullMerge(): boolean {
+    return this.#mergeBacklog.runMax >= FAN_IN_MAX
+  }
+
+  /** The estimated work that writers have to wait for. */
+  get debtBytes(): number {
+    return this.#mergeBacklog.debtBytes + Math.max(0, (this.#arrears ?? 0) - ARREARS_FILES_MAX * this.#targetBytes)
+  }
+
+  noteFlush({ add }: LayerEdit): void {
+    if (this.#arrears !== undefined) this.#arrears += COLLECT_RATIO * add.reduce((sum, ref) => sum + ref.bytes, 0)
   }
 
   /** Garbage that the last search has left is not worth collecting, and does not count. Reads no files. */
   backlog(): CompactionBacklog {
     const garbageBytes = this.#hasNewGrant() ? expiredBytes(this.#layers, this.#grant) : 0
-    return { mergeBytes: mergeBacklog(this.#layers), garbageBytes }
+    return { mergeBytes: this.#mergeBacklog.dueBytes, garbageBytes }
   }
 
   /**
@@ -78,18 +115,24 @@ export class Compaction {
    * @throws VolumeError `Corrupt`, `DiskFull`, and errors of `parentRead`
    */
   *runJob(): Generator<void, LayerEdit | undefined> {
-    const plan = planMerge(this.#layers, this.#targetBytes)
-    const urgent = plan !== undefined && plan.level === 1 && plan.inputs.length >= FAN_IN_MAX
-    // Merges and collections alternate, so that under load neither layers nor garbage grow without limit.
-    if (plan !== undefined && (urgent || !this.#collectNext)) {
+    const plan = planMerge(this.#layers, this.#targetBytes, this.#mergedLevel)
+    // Merges and collections alternate, so that under load neither layers nor garbage grow without limit. A collection that
+    // is under way yields to merges that are further behind.
+    const isUrgent = this.#arrears !== undefined && this.#mergeLag > this.#collectLag
+    if (plan !== undefined && (isUrgent || !this.#collectNext)) {
       this.#collectNext = true
-      return yield* merge(this.#layers, plan)
+      return yield* this.#merge(plan)
     }
     this.#collectNext = false
     const edit = yield* this.#collect()
     if (edit !== undefined) return edit
-    const again = planMerge(this.#layers, this.#targetBytes)
-    return again && (yield* merge(this.#layers, again))
+    const again = planMerge(this.#layers, this.#targetBytes, this.#mergedLevel)
+    return again && (yield* this.#merge(again))
+  }
+
+  #merge(plan: MergePlan): Generator<void, LayerEdit> {
+    this.#mergedLevel = plan.level - 1
+    return merge(this.#layers, plan)
   }
 
   *#collect(): Generator<void, LayerEdit | undefined> {
@@ -100,18 +143,21 @@ export class Compaction {
     const pins = this.#pins
     const plan = yield* planCollect(layers, grant, this.#nextBlock, this.#targetBytes, this.#minGarbageBytes)
     if (plan === undefined) {
-      if (layers.version === version) this.#idle = { version, cutoff: grant.cutoff, pins }
+      this.#idle = { version, cutoff: grant.cutoff, pins }
+      this.#arrears = undefined
       return undefined
     }
     this.#idle = undefined
-    this.#garbage = plan.liveBytes + plan.garbageBytes
-    try {
-      const edit = yield* collect(layers, plan, this.#parentRead)
-      this.#nextBlock = edit.hide[0]?.toBlock ?? 0
-      return edit
-    } finally {
-      this.#garbage = 0
-    }
+    this.#arrears ??= 0
+    const edit = yield* collect(layers, plan, this.#parentRead)
+    this.#nextBlock = edit.hide[0]?.toBlock ?? 0
+    this.#arrears = Math.max(0, this.#arrears - edit.inputBytes)
+    return edit
+  }
+
+  /** A job that cannot run, for example on a full disk or above a damaged ancestor, must not stop writers. */
+  noteFailure(): void {
+    this.#arrears = undefined
   }
 
   #shouldSearch(): boolean {

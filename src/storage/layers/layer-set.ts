@@ -67,6 +67,7 @@ export class LayerSet {
   #stackFrom = new Uint32Array(2)
   #stack = new Uint32Array(0)
   #stackReaders: LayerReader[] = []
+  #slices: readonly LayerSlice[] | undefined
   #version = 0
 
   private constructor(manifest: LayerManifest, setting: LayerSetSetting) {
@@ -261,6 +262,7 @@ export class LayerSet {
     this.#stackFrom = count
     this.#stack = stack
     this.#stackReaders = this.#refs.map((ref) => this.reader(ref))
+    this.#slices = undefined
     this.#version++
   }
 
@@ -283,12 +285,13 @@ export class LayerSet {
   }
 
   /** All slices, by block. */
-  slices(): LayerSlice[] {
-    return Array.from(this.#sliceFrom, (from, s) => ({
+  slices(): readonly LayerSlice[] {
+    this.#slices ??= Array.from(this.#sliceFrom, (from, s) => ({
       from,
       to: this.#sliceFrom[s + 1] ?? BLOCK_END,
       stack: Array.from(this.#stack.subarray(this.#stackFrom[s], this.#stackFrom[s + 1]), (i) => this.#refs[i]!),
     }))
+    return this.#slices
   }
 
   /** Adds the entries of a block to the chain, from the newest layer down to a base. Parameters as in `Memtable.collect`. */

@@ -14,7 +14,7 @@ const FAN_IN_MIN = 4
 /** The maximum number of layers for a merge, which needs 256 KiB of memory for each. */
 export const FAN_IN_MAX = 8
 
-/** The number of layers of a level at which merges are so far behind that writers have to wait for them. */
+/** The number of layers of a level at which its merges are far behind. */
 const BEHIND_LAYERS = 12
 
 /** The layers that one job merges: those with LSN ranges in (lo, hi], for the blocks [fromBlock, toBlock). */
@@ -29,8 +29,27 @@ export interface MergePlan {
   readonly level: number
 }
 
-/** The runs of at least `countMin` delta layers of one level in a stack, newest first. */
-function* runsOf({ stack }: LayerSlice, countMin: number): Generator<{ level: number; run: readonly LayerRef[] }> {
+/** Adjacent delta layers of one level in a stack, newest first. */
+interface Run {
+  readonly level: number
+  readonly run: readonly LayerRef[]
+}
+
+/**
+ * Levels with more layers than a merge takes are merged in turns, one file each. Every level gets the same bytes, so none is
+ * starved, and writers that wait for level 0 do not wait for a whole merge of a higher level.
+ */
+function urgencyOf({ level, run }: Run, lastLevel: number): number {
+  if (run.length <= FAN_IN_MAX) return 0
+  // Jobs that write small files could still fall behind.
+  return level > lastLevel || (level > 0 && run.length > BEHIND_LAYERS) ? 2 : 1
+}
+
+const precedes = (a: Run, b: Run, lastLevel: number): boolean =>
+  (urgencyOf(a, lastLevel) - urgencyOf(b, lastLevel) || b.level - a.level || a.run.length - b.run.length) > 0
+
+/** The runs of at least `countMin` layers, newest first. */
+function* runsOf({ stack }: LayerSlice, countMin: number): Generator<Run> {
   for (let from = 0; from < stack.length; ) {
     const { kind, level } = stack[from]!
     let to = from + 1
@@ -41,20 +60,16 @@ function* runsOf({ stack }: LayerSlice, countMin: number): Generator<{ level: nu
 }
 
 /**
- * Chooses among the merges that are due: the lowest level first, then the most layers, then the lowest block.
+ * Chooses among the merges that are due: by urgency, then the lowest level, then the most layers, then the lowest block.
  * @param targetBytes the target size of a file
+ * @param lastLevel the level of the previous merge's inputs
  */
-export function planMerge(layers: LayerSet, targetBytes: number): MergePlan | undefined {
+export function planMerge(layers: LayerSet, targetBytes: number, lastLevel = -1): MergePlan | undefined {
   const slices = layers.slices()
-  let best: { level: number; run: readonly LayerRef[]; at: number } | undefined
+  let best: (Run & { readonly at: number }) | undefined
   for (const [at, slice] of slices.entries()) {
-    const [found] = runsOf(slice, FAN_IN_MIN)
-    if (found === undefined) continue
-    const better =
-      best === undefined ||
-      found.level < best.level ||
-      (found.level === best.level && found.run.length > best.run.length)
-    if (better) best = { ...found, at }
+    for (const found of runsOf(slice, FAN_IN_MIN))
+      if (best === undefined || precedes(found, best, lastLevel)) best = { ...found, at }
   }
   if (best === undefined) return undefined
   const { level, run, at } = best
@@ -98,18 +113,24 @@ function extend(
   }
 }
 
-/** The layers that are in a run of at least `countMin`. */
-function layersInRuns(layers: LayerSet, countMin: number): Set<LayerRef> {
-  return new Set(layers.slices().flatMap((slice) => [...runsOf(slice, countMin)].flatMap(({ run }) => run)))
+export interface MergeBacklog {
+  /** The most layers of one level that wait for a merge in any block. */
+  readonly runMax: number
+  /** The size of the layers whose merge is due. */
+  readonly dueBytes: number
+  /**
+   * The size of the layers of level 0 whose merge is far behind. A higher level would stop writers for minutes. It slows them down
+   * through level 0 instead, which takes turns with it.
+   */
+  readonly debtBytes: number
 }
 
-const bytesOf = (refs: Set<LayerRef>): number => refs.values().reduce((sum, ref) => sum + ref.bytes, 0)
-
-/** Whether a merge would gain nothing by waiting for more layers. */
-export const hasFullMerge = (layers: LayerSet): boolean => layersInRuns(layers, FAN_IN_MAX).size > 0
-
-/** The size of the layers whose merge is due. */
-export const mergeBacklog = (layers: LayerSet): number => bytesOf(layersInRuns(layers, FAN_IN_MIN))
-
-/** The size of the layers whose merge is far behind. One that is only due must not stop writers, however large it is. */
-export const mergeDebt = (layers: LayerSet): number => bytesOf(layersInRuns(layers, BEHIND_LAYERS))
+export function mergeBacklog(layers: LayerSet): MergeBacklog {
+  const runs = layers.slices().flatMap((slice) => Array.from(runsOf(slice, FAN_IN_MIN), ({ run }) => run))
+  const bytesOf = (some: typeof runs): number => [...new Set(some.flat())].reduce((sum, ref) => sum + ref.bytes, 0)
+  return {
+    runMax: runs.reduce((most, run) => Math.max(most, run.length), 0),
+    dueBytes: bytesOf(runs),
+    debtBytes: bytesOf(runs.filter((run) => run.length >= BEHIND_LAYERS && run[0]!.level === 0)),
+  }
+}

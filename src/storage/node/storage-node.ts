@@ -65,7 +65,7 @@ export class StorageNode implements NodePort {
     this.table.load(dependencies)
     const { table } = this
     const space = new NodeSpace(disk, options, () => node.now())
-    const work = new BackgroundWork(node, table)
+    const work = new BackgroundWork(node, table, space)
     this.#floor = LogFloor.load(disk)
     const { log, last } = this.#openLog(dependencies.encryption)
     const onLogged = (segment: Segment): void => {

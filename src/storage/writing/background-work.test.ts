@@ -5,7 +5,7 @@ import { LoneNode, recordAfter, STATE } from '../../../test/support/storage/sing
 import { groupIndex, type Lsn, ZERO_LSN } from '../../protocol/lsn.ts'
 import { volumeKeyId } from '../../protocol/volume-key.ts'
 import type { VolumeKeys } from '../encryption/volume-keys.ts'
-import { mergeDebt } from '../layers/merge-plan.ts'
+import { mergeBacklog } from '../layers/merge-plan.ts'
 
 const KEY = Buffer.alloc(32, 3)
 const KEYS: VolumeKeys = {
@@ -99,9 +99,9 @@ describe('a merge', () => {
 
   it('only delays writers when it is far behind', () => {
     const { segment, addLayer } = withLayers(11)
-    assert.equal(mergeDebt(segment.layers), 0)
+    assert.equal(mergeBacklog(segment.layers).debtBytes, 0)
     addLayer()
-    assert.ok(mergeDebt(segment.layers) > 0)
+    assert.ok(mergeBacklog(segment.layers).debtBytes > 0)
   })
 
   it('pauses between its slices while appends arrive', () => {
@@ -112,6 +112,16 @@ describe('a merge', () => {
     assert.equal(runJobs(), 0)
     nowMs += 5000
     assert.equal(runJobs(), 1)
+  })
+
+  it('does not delay a flush while it pauses', () => {
+    const { lone, segment, append, addLayer, runJobs } = withLayers(4)
+    let nowMs = 1000
+    Object.defineProperty(lone, 'nowMs', { get: () => nowMs++ })
+    append()
+    runJobs()
+    addLayer()
+    assert.equal(segment.layers.stackMax, 5)
   })
 
   it('keeps pausing during a failover, when no appends arrive for a second', () => {

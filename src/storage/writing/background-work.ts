@@ -1,21 +1,24 @@
 /**
  * Work that a node does while no request waits: fold deltas into images, write memtables to layers, merge layers, collect
- * garbage, verify checksums. It runs one job at a time, in slices of about a millisecond, so that appends never wait long
- * (SIGMOD 2017, section 3.3: background work is negatively correlated with foreground work).
+ * garbage, verify checksums. Jobs run in slices of about a millisecond, so that appends never wait long
+ * (SIGMOD 2017, section 3.3: background work is negatively correlated with foreground work). They run one at a time, except
+ * that other jobs interrupt a compaction, which may take long.
  */
 
 import type { CompactionBacklog } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { FEW_GROUPS_MAX } from '../../protocol/segment-reports.ts'
 import type { NodeContext } from '../context/node-context.ts'
+import type { NodeSpace } from '../context/node-space.ts'
+import { isScarce } from '../context/space-level.ts'
 import { coalesceOne } from '../layers/coalesce.ts'
 import { Compaction } from '../layers/compaction.ts'
 import { flush } from '../layers/flush.ts'
-import { hasFullMerge } from '../layers/merge-plan.ts'
 import { type ScrubReport, type ScrubStep, scrub } from '../layers/scrub.ts'
 import { materialise } from '../segment/materialise.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { SegmentTable } from '../segment/segment-table.ts'
+import { CompactionPace } from './compaction-pace.ts'
 
 type JobKind = 'verify' | 'coalesce' | 'flush' | 'materialise' | 'compact'
 
@@ -35,15 +38,8 @@ const COALESCE_PER_SLICE = 32
  * and writes each record less often.
  */
 const BURST_BYTES_PER_MS = 6000
-/**
- * The share of the time for a compaction that can wait, while appends arrive. At full speed it fills the disk's cache, and each
- * commit waits for a flush of all that.
- */
-const PACED_SHARE = 0.1
 /** Appends count as arriving for this long after the last one. They pause during a failover, whose recovery needs the processors. */
 const APPENDING_MS = 3000
-/** The same while the node reports unapplied log: appends may have paused because their writer waits for the job. */
-const APPENDING_BEHIND_MS = 50
 /** Appends are refused when memtables take this many times `memoryBytesMax`. */
 const REFUSE_FACTOR = 2
 /** A failed job is retried after this time. */
@@ -66,6 +62,7 @@ const jobOf = (kind: JobKind, segment: Segment, steps: Generator<void, void>, by
 export class BackgroundWork {
   readonly #node: NodeContext
   readonly #table: SegmentTable
+  readonly #space: NodeSpace
   /** Segments that may have work. */
   readonly #scheduled = new Set<Segment>()
   /** Segments that are scheduled when few others are, as choosing a job looks at all of those. */
@@ -84,8 +81,10 @@ export class BackgroundWork {
   readonly #materialiseRequests = new Set<Segment>()
   #job: Job | undefined
   #jobMs = 0
-  /** A paced job continues at this time. */
-  #pausedToMs = 0
+  #compactionJob: Job | undefined
+  readonly #pace = new CompactionPace()
+  /** The highest lag of a segment's compaction. It sets the pace, as that segment waits for the running job. */
+  #lag = 0
   #foregroundAtMs = Number.NEGATIVE_INFINITY
   #bytesPerMs = RATE_FIRST
   #memoryBytes = 0
@@ -104,7 +103,8 @@ export class BackgroundWork {
   #scrubBudget = 0
   #lastTickMs: number
 
-  constructor(node: NodeContext, table: SegmentTable) {
+  constructor(node: NodeContext, table: SegmentTable, space: NodeSpace) {
+    this.#space = space
     this.#node = node
     this.#table = table
     this.#lastTickMs = node.now()
@@ -192,8 +192,7 @@ export class BackgroundWork {
     this.#materialiseRequests.delete(segment)
     this.#verifyRequests = this.#verifyRequests.filter((each) => each.segment !== segment)
     this.#scrubQueue = this.#scrubQueue.filter((each) => each !== segment)
-    if (this.#job?.segment === segment) this.#end()
-    if (this.#scrub?.segment === segment) this.#scrub = undefined
+    this.endJobOf(segment)
   }
 
   /** Whether layers are being verified, at a limited speed. */
@@ -214,15 +213,18 @@ export class BackgroundWork {
     this.#scheduled.add(segment)
   }
 
-  /** Ends the job that works on this segment, because its layers are about to be replaced. */
+  /** Ends the jobs that work on this segment, because its layers are about to be replaced. */
   endJobOf(segment: Segment): void {
+    this.endCompactionOf(segment)
     if (this.#job?.segment === segment) this.#end()
     if (this.#scrub?.segment === segment) this.#scrub = undefined
   }
 
   /** Ends a merge or garbage collection of this segment: it would not notice that some layers are replaced. */
   endCompactionOf(segment: Segment): void {
-    if (this.#job?.segment === segment && this.#job.kind === 'compact') this.#end()
+    if (this.#compactionJob?.segment !== segment) return
+    this.#compactionJob.steps.return()
+    this.#compactionJob = undefined
   }
 
   /** Verifies one layer soon: a copy of it was damaged. */
@@ -244,9 +246,14 @@ export class BackgroundWork {
     for (const segment of this.#uncounted) this.#count(segment)
     this.#uncounted.clear()
     let waiting = 0
+    this.#lag = 0
     for (const segment of this.#scheduled) {
       this.#count(segment)
-      waiting += this.#compactionOf(segment).needed()
+      // A damaged segment is not compacted until it is repaired.
+      if (!segment.damage.isEmpty) continue
+      const { debtBytes, lag } = this.#compactionOf(segment)
+      waiting += debtBytes
+      this.#lag = Math.max(this.#lag, lag)
     }
     const memory = this.#memoryBytes
     const { memoryBytesMax, flushBytes, scrubBytesPerSecond } = this.#node.options
@@ -281,29 +288,44 @@ export class BackgroundWork {
   /** Runs one slice. @returns whether there is more to do now */
   slice(): boolean {
     if (this.#job !== undefined && this.#job.generation !== this.#job.segment.generation) this.#end()
+    const compacting = this.#compactionJob
+    if (compacting !== undefined && compacting.generation !== compacting.segment.generation)
+      this.endCompactionOf(compacting.segment)
     this.#job ??= this.#next()
     const job = this.#job
-    if (job === undefined) return this.#scrubSlice() || (this.#queued.size > 0 && this.#scheduled.size < FEW_GROUPS_MAX)
-    const before = this.#node.now()
-    if (before < this.#pausedToMs && this.#isPaced(job, before)) return false
-    try {
-      const done = job.steps.next().done === true
-      const sliceMs = this.#node.now() - before
-      this.#jobMs += sliceMs
-      this.#pausedToMs = before + sliceMs / PACED_SHARE
-      if (done) this.#finished(job)
-    } catch (error) {
-      this.#failed(job.segment, error)
-      this.#job = undefined
-    }
-    return true
+    if (job !== undefined) this.#jobSlice(job)
+    // Under load there is always something to coalesce, so a compaction cannot wait for that.
+    if (job !== undefined && job.kind !== 'coalesce') return true
+    if (this.#compactionJob !== undefined) return this.#compactionSlice(this.#compactionJob) || job !== undefined
+    return job !== undefined || this.#scrubSlice() || (this.#queued.size > 0 && this.#scheduled.size < FEW_GROUPS_MAX)
   }
 
-  /** Not if flushes wait for the job with much memory, or if layers pile up. */
-  #isPaced({ kind, segment }: Job, nowMs: number): boolean {
-    const appendingMs = this.#applyDelayMs > 0 ? APPENDING_BEHIND_MS : APPENDING_MS
-    if (kind !== 'compact' || nowMs - this.#foregroundAtMs >= appendingMs) return false
-    return this.#memoryBytes < this.#node.options.memoryBytesMax / 2 && !hasFullMerge(segment.layers)
+  #jobSlice(job: Job): void {
+    const startMs = this.#node.now()
+    try {
+      const { done } = job.steps.next()
+      this.#jobMs += this.#node.now() - startMs
+      if (done) this.#finished(job)
+    } catch (error) {
+      this.#end()
+      this.#failed(job.segment, error)
+    }
+  }
+
+  /** @returns false if the job has to pause */
+  #compactionSlice({ segment, steps }: Job): boolean {
+    const startMs = this.#node.now()
+    const isPaced = startMs - this.#foregroundAtMs < APPENDING_MS && !isScarce(this.#space.level)
+    if (isPaced && !this.#pace.allows(startMs, this.#lag)) return false
+    try {
+      if (steps.next().done) this.#compactionJob = undefined
+    } catch (error) {
+      this.#compactionJob = undefined
+      this.#compactionOf(segment).noteFailure()
+      this.#failed(segment, error)
+    }
+    this.#pace.noteSlice(startMs, this.#node.now(), this.#lag)
+    return true
   }
 
   #end(): void {
@@ -321,7 +343,6 @@ export class BackgroundWork {
   }
 
   #failed(segment: Segment, error: unknown): void {
-    this.#jobMs = 0
     this.#noteFailure(segment, error)
     this.#notBeforeMs.set(segment, this.#node.now() + RETRY_MS)
   }
@@ -334,14 +355,15 @@ export class BackgroundWork {
 
   /**
    * The most urgent job: verifying a layer that a peer copies; then coalescing, which makes reads and flushes fast; then
-   * flushing, which frees memory; then merging.
+   * flushing, which frees memory; then detaching. If no compaction runs, it also starts that of the segment with the most lag.
    */
   #next(): Job | undefined {
     const request = this.#verifyRequests.pop()
     if (request !== undefined) return jobOf('verify', request.segment, this.#verified(request.segment, request.layer))
     const now = this.#node.now()
     if (this.#queued.size > 0) this.#scheduleQueued(FEW_GROUPS_MAX - this.#scheduled.size)
-    let compactable: Segment | undefined
+    const compactable: Segment[] = []
+    let coalescable: Segment | undefined
     let flushable: Segment | undefined
     for (const segment of this.#scheduled) {
       if (segment.kind !== 'full' || segment.state === 'rebuilding') {
@@ -349,21 +371,31 @@ export class BackgroundWork {
         continue
       }
       if ((this.#notBeforeMs.get(segment) ?? 0) > now) continue
-      if (segment.memory.memtables.some((memtable) => memtable.coalesceQueue > 0))
-        return jobOf('coalesce', segment, this.#coalesce(segment))
+      if (segment.memory.memtables.some((memtable) => memtable.coalesceQueue > 0)) coalescable ??= segment
       const larger = flushable === undefined || segment.memory.bytes > flushable.memory.bytes
-      if (this.#mustFlush(segment) && larger) flushable = segment
+      if (coalescable === undefined && this.#mustFlush(segment) && larger) flushable = segment
       if (this.#mayCompact(segment)) {
-        if (!this.#isDelayed(segment)) compactable ??= segment
-      } else if (!this.#isBusy(segment) && segment !== flushable) this.#unschedule(segment)
+        if (!this.#isDelayed(segment)) compactable.push(segment)
+      } else if (!this.#isBusy(segment) && coalescable === undefined) this.#unschedule(segment)
     }
+    const detaching = this.#materialiseRequests.values().find((each) => (this.#notBeforeMs.get(each) ?? 0) <= now)
+    if (detaching === undefined && flushable === undefined) this.#compactionJob ??= this.#nextCompaction(compactable)
+    if (coalescable !== undefined) return jobOf('coalesce', coalescable, this.#coalesce(coalescable))
     if (flushable !== undefined)
       return jobOf('flush', flushable, this.#flush(flushable), flushable.memory.frozen?.bytes)
-    for (const segment of this.#materialiseRequests) {
-      if ((this.#notBeforeMs.get(segment) ?? 0) <= now)
-        return jobOf('materialise', segment, this.#materialised(segment))
-    }
-    return compactable === undefined ? undefined : jobOf('compact', compactable, this.#compact(compactable))
+    if (detaching === undefined) return undefined
+    // Detaching adds layers below those that a compaction has chosen.
+    this.endCompactionOf(detaching)
+    return jobOf('materialise', detaching, this.#materialised(detaching))
+  }
+
+  #nextCompaction(segments: readonly Segment[]): Job | undefined {
+    if (segments.length === 0) return undefined
+    const segment = segments.reduce((a, b) => (this.#compactionOf(b).lag > this.#compactionOf(a).lag ? b : a))
+    // Segments with the same lag take turns.
+    this.#scheduled.delete(segment)
+    this.#scheduled.add(segment)
+    return jobOf('compact', segment, this.#compact(segment))
   }
 
   /** The compaction of a segment's layers; a new one when the layers were replaced. */
@@ -435,8 +467,10 @@ export class BackgroundWork {
     const isCompacting = this.#mayCompact(segment) && !this.#isDelayed(segment)
     const burstMs = frozen.bytes / BURST_BYTES_PER_MS
     segment.installFlush(edit)
+    const compaction = this.#compactionOf(segment)
+    compaction.noteFlush(edit)
     // A compaction that has work continues, so that writes without an end do not keep garbage from being collected.
-    if (isCompacting || hasFullMerge(layers)) this.#delayedToMs.delete(segment)
+    if (isCompacting || compaction.hasFullMerge) this.#delayedToMs.delete(segment)
     else this.#delayedToMs.set(segment, this.#node.now() + burstMs)
     this.#flushRequests.delete(segment)
     this.#node.count('flushes')
@@ -445,9 +479,10 @@ export class BackgroundWork {
   *#compact(segment: Segment): Generator<void, void> {
     const compaction = this.#compactionOf(segment)
     compaction.setGrant(segment.volume.state)
+    const stamp = stampOf(segment)
     const edit = yield* compaction.runJob()
     if (edit === undefined) {
-      this.#compacted.set(segment, stampOf(segment))
+      this.#compacted.set(segment, stamp)
       return
     }
     segment.layers.install(edit, () => segment.persist())

@@ -15,6 +15,8 @@ const nameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1)
 export class MemoryDisk implements Disk {
   /** The size of the disk. May be changed at any time. */
   capacityBytes = Number.MAX_SAFE_INTEGER
+  /** Observes reads, and writes to the cache. */
+  onTransfer: ((path: string, kind: 'read' | 'write', bytes: number) => void) | undefined
   readonly #files = new Map<string, Content>()
   readonly #folders = new Set<string>()
 
@@ -105,10 +107,12 @@ export class MemoryDisk implements Disk {
       size: () => content.length,
       read: (offset, length, into) => {
         if (offset + length > content.length) throw new VolumeError('Corrupt', `${path} ends before ${offset + length}`)
+        this.onTransfer?.(path, 'read', length)
         return answerIn(into, content.bytes.subarray(offset, offset + length))
       },
       write: (offset, bytes) => {
         this.#grow(content, offset + bytes.length)
+        this.onTransfer?.(path, 'write', bytes.length)
         content.bytes.set(bytes, offset)
       },
       writeDurable: (offset, bytes) => {

@@ -17,6 +17,7 @@ import {
   writeAppendHeader,
 } from '../../../src/protocol/message.ts'
 import { encodeRecord, RecordKind, recordBytes } from '../../../src/protocol/record.ts'
+import type { NodeOptions } from '../../../src/storage/context/node-options.ts'
 import { NO_KEYS, type VolumeKeys } from '../../../src/storage/encryption/volume-keys.ts'
 import { StorageNode } from '../../../src/storage/node/storage-node.ts'
 import { SMALL, SMALL_NODE } from './local-fleet.ts'
@@ -63,10 +64,12 @@ export class LoneNode {
   #answers: Uint8Array[] = []
   readonly #volumeKeys: VolumeKeys
   readonly #state: VolumeState
+  readonly #options: NodeOptions
   #node: StorageNode
 
   /** @param keyId of the volume's data key */
-  constructor(volumeKeys = NO_KEYS, keyId?: string) {
+  constructor(volumeKeys = NO_KEYS, keyId?: string, options = SMALL_NODE) {
+    this.#options = options
     this.#volumeKeys = volumeKeys
     this.#state = keyId === undefined ? STATE : { ...STATE, keyId }
     this.#node = this.#started()
@@ -83,7 +86,7 @@ export class LoneNode {
       sendTo: (address: string, parts: readonly Uint8Array[]) =>
         void this.#asked.push({ address, message: Uint8Array.from(Buffer.concat(parts)) }),
     }
-    return new StorageNode(env, this.disk, { node: nodeId('a'), zone: 'z0', address: 'a' }, SMALL_NODE)
+    return new StorageNode(env, this.disk, { node: nodeId('a'), zone: 'z0', address: 'a' }, this.#options)
   }
 
   get node(): StorageNode {
