@@ -14,7 +14,10 @@ import { addEmptyGroups } from './empty-groups.ts'
 import { type ColdEngine, mean } from './engine.ts'
 import type { ColdSettings } from './settings.ts'
 
-const IDLE_MS = 10_000
+/** The checkpoint and the backup of the updates are not idle work. */
+const SETTLE_MS = 15_000
+/** Covers the longest period, that of the nodes' surveys at 128 TiB. */
+const IDLE_MS = 70_000
 const UPDATE_SECONDS = 4
 
 export async function commandSeconds(
@@ -44,6 +47,7 @@ async function measure(
   const updates = mean(await engine.load(server, 'update', 8, UPDATE_SECONDS))
   const zones = await Promise.all(['a', 'b', 'c'].map((zone) => home.zonePid(zone)))
   const pids = [...zones, writer.serverPid!, (await home.status()).pid]
+  await pause(SETTLE_MS)
   const { runUs } = processorTime(pids)
   await pause(IDLE_MS)
   return {

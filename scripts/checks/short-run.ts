@@ -34,6 +34,7 @@ export const SLOW_UNIT_FILES = [
   'src/jobs/snapshots/region-snapshots.test.ts',
   'src/region/commands/control-socket.test.ts',
   'src/region/managers/leadership.test.ts',
+  'src/storage/writing/sustained-load.test.ts',
   'test/integration/failpoints.test.ts',
   'test/integration/storage/many-groups.test.ts',
 ]

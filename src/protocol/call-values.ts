@@ -90,6 +90,7 @@ const isReport = (value: unknown): boolean =>
 /** Results that nodes receive from other nodes. All other results go to drivers. */
 const ANSWERS: { readonly [M in Method]?: (value: Fields) => boolean } = {
   pull: (value) => isReport(value.report) && hasCounts(value, 'vdl', 'logFrom'),
+  head: (value) => hasCounts(value, 'vdl') && isList(value.segments, isReport),
   layers: (value) => hasCounts(value, 'flushed', 'completeTo') && isGrant(value.grant) && isAncestor(value.below),
   layerBytes: (value) => hasCounts(value, 'bytes'),
   history: (value) =>

@@ -189,7 +189,8 @@ export interface Calls {
   drop: { argument: { volume: VolumeId }; value: Record<string, never> }
   /** Copies the data that a branch inherits in a group into its own layers. Call it until `done`. */
   materialise: { argument: { volume: VolumeId; group: GroupIndex }; value: { done: boolean } }
-  status: { argument: Record<string, never>; value: NodeStatus }
+  /** With `since`, a node with a large volume lists only the segments that have changed after that status. Nodes up to 0.4.0 list all. */
+  status: { argument: { since?: StatusCursor }; value: NodeStatus }
   /** Returns the free space. Writers request it once a second, to decide whether tables may grow. */
   space: { argument: Record<string, never>; value: NodeSpaceReport }
 }
@@ -212,6 +213,12 @@ export interface CompactionBacklog {
   readonly mergeBytes: number
   /** The estimated size of the expired history that waits for garbage collection. */
   readonly garbageBytes: number
+}
+
+/** Identifies a status among those that a node has returned since its start. */
+export interface StatusCursor {
+  readonly run: number
+  readonly version: number
 }
 
 export interface NodeStatus {
@@ -239,9 +246,13 @@ export interface NodeStatus {
     /** The last epoch whose truncations the node has applied. Missing in reports of version 0.2.0 and earlier. */
     readonly epochInForce?: number
     readonly segments: readonly SegmentReport[]
+    /** The number of segments, if unchanged ones may be omitted. */
+    readonly segmentCount?: number
     /** The size of the volume's data on this node. Missing in reports of earlier versions. */
     readonly bytes?: number
   }[]
+  /** Only from nodes with a large volume. */
+  readonly cursor?: StatusCursor
   readonly counters: Readonly<Record<string, number>>
 }
 

@@ -35,6 +35,10 @@ export class NodeContext {
     return this.#dependencies.now()
   }
 
+  random(): number {
+    return this.#dependencies.random()
+  }
+
   reply(connection: number, message: readonly Uint8Array[]): void {
     this.#dependencies.reply(connection, message)
   }

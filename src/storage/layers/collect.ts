@@ -21,7 +21,11 @@ const INPUT_FILES_MAX = 8
  * @returns the edit to install, and the size of the entries that it replaces
  * @throws VolumeError `Corrupt`, `DiskFull`, and errors of `parentRead`
  */
-export function* collect(layers: LayerSet, plan: CollectPlan, parentRead?: ParentRead): Generator<void, LayerEdit & { readonly inputBytes: number }> {
+export function* collect(
+  layers: LayerSet,
+  plan: CollectPlan,
+  parentRead?: ParentRead,
+): Generator<void, LayerEdit & { readonly inputBytes: number }> {
   const { inputs, fromBlock, toBlock, lo, hi, grant } = plan
   const { cutoff } = grant
   const { disk, blockBytes } = layers.setting

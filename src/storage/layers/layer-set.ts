@@ -68,6 +68,7 @@ export class LayerSet {
   #stack = new Uint32Array(0)
   #stackReaders: LayerReader[] = []
   #slices: readonly LayerSlice[] | undefined
+  #fileBytes = 0
   #version = 0
 
   private constructor(manifest: LayerManifest, setting: LayerSetSetting) {
@@ -111,8 +112,7 @@ export class LayerSet {
   }
   /** The size of all files, including hidden parts. */
   get fileBytes(): number {
-    const files = new Map(this.#refs.map((ref) => [ref.id, ref.fileBytes]))
-    return files.values().reduce((sum, bytes) => sum + bytes, 0)
+    return this.#fileBytes
   }
   /** The maximum number of layers of a block. */
   get stackMax(): number {
@@ -263,6 +263,8 @@ export class LayerSet {
     this.#stack = stack
     this.#stackReaders = this.#refs.map((ref) => this.reader(ref))
     this.#slices = undefined
+    const files = new Map(this.#refs.map((ref) => [ref.id, ref.fileBytes]))
+    this.#fileBytes = files.values().reduce((sum, bytes) => sum + bytes, 0)
     this.#version++
   }
 

@@ -16,6 +16,8 @@ import type { VolumeLocks } from './volume-locks.ts'
 
 /** The interval between checks. Even at full speed a log file lasts longer. */
 const CHECK_MS = 100
+/** The same for each segment, while no file has to be released and the log stays in its file: 13 s at 128 TiB. */
+const IDLE_CHECK_MS_PER_SEGMENT = 1
 /** Tails ask this often whether they may drop their log: they may have to wait long for a full member that is away. */
 const DEMAND_MS = 1000
 /** The tails that ask at once. Those of the largest volume have all asked within a minute. */
@@ -35,6 +37,7 @@ export class LogRecycling {
   readonly #floor: LogFloor
   readonly #users: LogUsers
   #nextCheckMs = 0
+  #idle: { readonly file: number; readonly untilMs: number } | undefined
   #nextDemandMs = 0
   /** Tails with old log that have not asked yet. They take turns, so that those that must wait do not block the others. */
   #demands: Segment[] = []
@@ -54,6 +57,7 @@ export class LogRecycling {
     // Log below the floor is kept only for peers.
     const isDone = spaceIsScarce ? log.currentFile <= log.oldestFile : log.currentFile <= floor.file
     if (isDone) return
+    if (!spaceIsScarce && this.#idle?.file === log.currentFile && now < this.#idle.untilMs) return
     // What follows reads the positions of all log that is not in layers yet.
     this.#nextCheckMs = now + CHECK_MS
     const replayBytes = spaceIsScarce ? options.logFileBytes : options.logReplayBytes
@@ -62,6 +66,7 @@ export class LogRecycling {
     if (needed > floor.file) this.#raiseFloor(needed)
     if (holder !== undefined && needed <= this.#fileBefore(replayBytes))
       this.#releaseFrom(holder, this.#fileBefore(replayBytes), now)
+    else this.#idle = { file: log.currentFile, untilMs: now + this.#users.table.size * IDLE_CHECK_MS_PER_SEGMENT }
     const before = Math.min(needed, this.#fileBefore(spaceIsScarce ? 0 : options.logRetainBytes))
     if (before <= log.oldestFile) return
     for (const segment of this.#users.table.all()) segment.log.dropFiles(before)

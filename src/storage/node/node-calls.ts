@@ -17,6 +17,7 @@ import {
   type Method,
   type NodeStatus,
   type SegmentReport,
+  type StatusCursor,
 } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { type GroupIndex, groupIndex, type VolumeId, ZERO_LSN } from '../../protocol/lsn.ts'
@@ -36,6 +37,7 @@ import type { Segment } from '../segment/segment.ts'
 import type { SegmentTable } from '../segment/segment-table.ts'
 import type { BackgroundWork } from '../writing/background-work.ts'
 import { checkSignature } from './call-signature.ts'
+import { ReportChanges } from './report-changes.ts'
 import type { SegmentChanges } from './segment-changes.ts'
 import type { VolumeLocks } from './volume-locks.ts'
 
@@ -83,6 +85,7 @@ export class NodeCalls {
   readonly #changes: SegmentChanges
   readonly #locks: VolumeLocks
   readonly #holds: LayerHolds
+  #reportChanges: ReportChanges | undefined
 
   constructor(node: NodeContext, { table, log, space, work, repairs, changes, locks }: CalledParts) {
     this.#node = node
@@ -172,7 +175,17 @@ export class NodeCalls {
   #headReports({ volume, group, above }: Calls['head']['argument']): SegmentReport[] {
     const segments = typeof group === 'number' ? [this.#table.get(volume, group)] : this.#table.of(volume)
     const isWanted = ({ scl }: Segment): boolean => typeof above !== 'number' || scl > above
-    return segments.flatMap((segment) => (segment !== undefined && isWanted(segment) ? segment.report() : []))
+    return segments.filter((each): each is Segment => each !== undefined && isWanted(each)).map((each) => each.report())
+  }
+
+  #statusReports(
+    volume: VolumeId,
+    since: StatusCursor | undefined,
+  ): { segments: SegmentReport[]; segmentCount?: number } {
+    const segmentCount = this.#table.countOf(volume)
+    if (segmentCount > FEW_GROUPS_MAX) this.#reportChanges ??= new ReportChanges(this.#node.random())
+    if (this.#reportChanges === undefined) return { segments: this.#table.reports(volume) }
+    return { segments: this.#reportChanges.since(since, this.#table.of(volume)), segmentCount }
   }
 
   /** Answers from a segment's log. A segment whose log is damaged starts again from its layers. */
@@ -394,7 +407,7 @@ export class NodeCalls {
       return { value: { done: segment.kind !== 'full' || segment.below === null } }
     },
 
-    status: () => {
+    status: ({ since }) => {
       const node = this.#node
       const value: NodeStatus = {
         node: node.identity.node,
@@ -414,9 +427,10 @@ export class NodeCalls {
           vdl,
           epoch: fencedEpoch,
           epochInForce: state.epoch,
-          segments: this.#table.reports(volume),
+          ...this.#statusReports(volume, since),
           bytes: this.#table.of(volume).reduce((sum, segment) => sum + storedBytes(segment), 0),
         })),
+        ...(this.#reportChanges && { cursor: this.#reportChanges.cursor }),
         counters: node.counters,
       }
       return { value }

@@ -103,15 +103,14 @@ export function takeSavedMemory(disk: Disk, table: SegmentTable, cipher: LogCiph
   if (kept === undefined) return undefined
   const { end, last, segments: saved } = kept.value as KeptNode
   const array = (number: number): Uint8Array => kept.arrays[number] as Uint8Array
-  const here = [...table.all()]
   // The positions of their log are not known.
   if (table.locked.size > 0) return undefined
   const pairs = saved.flatMap((each) => {
-    const segment = here.find(({ volume, group }) => volume.state.volume === each.volume && group === each.group)
+    const segment = table.get(each.volume, each.group)
     if (segment?.flushed !== each.flushed || segment.volume.state.epoch !== each.epoch) return []
     return segment.state === 'active' ? [{ segment, each }] : []
   })
-  if (pairs.length !== here.length || pairs.length !== saved.length) return undefined
+  if (pairs.length !== table.size || pairs.length !== saved.length) return undefined
   return {
     end,
     last,

@@ -58,6 +58,7 @@ export class Gossip {
   /** When the segment was first seen to be behind; undefined while it is not. */
   #behindSinceMs: number | undefined
   #lastRoundMs: number
+  #lastRoundScl: Lsn
   #startedVdl: Lsn = ZERO_LSN
   #generation = 0
   /** SCLs of the members that have answered, by index in the configuration of `#epoch`. */
@@ -86,12 +87,18 @@ export class Gossip {
     this.#appends = appends
     this.#onResult = onResult
     this.#lastRoundMs = node.now()
+    this.#lastRoundScl = segment.scl
   }
 
   /** Whether nothing is missing here, as far as is known. */
   get isResting(): boolean {
     const { isBehind, state } = this.#segment
     return this.#state === 'idle' && !this.#isRequested && !isBehind && state !== 'suspect'
+  }
+
+  /** Whether the segment has received log since its last round began. */
+  get hasNewLog(): boolean {
+    return this.#segment.scl !== this.#lastRoundScl
   }
 
   /** Begins a round soon: a reader or the writer needs proof that the segment is complete. */
@@ -138,6 +145,7 @@ export class Gossip {
   #begin(): void {
     this.#isRequested = false
     this.#lastRoundMs = this.#node.now()
+    this.#lastRoundScl = this.#segment.scl
     this.#startedVdl = this.#segment.volume.durable
     this.#generation = this.#segment.generation
     this.#epoch = this.#segment.config.epoch

@@ -11,8 +11,9 @@ import type { BackgroundWork } from '../writing/background-work.ts'
 import { ColumnRepair } from './column-repair.ts'
 import { Gossip } from './gossip.ts'
 import { LayerCopy } from './layer-copy.ts'
+import { VolumeSurveys } from './volume-surveys.ts'
 
-/** An idle node begins about 50 rounds of gossip a second on average, however many segments it has. They can come in bursts. */
+/** A node begins at most about 50 regular rounds of gossip a second on average, however many segments it has. They can come in bursts. */
 const ROUND_MS = 20
 
 export class Repairs {
@@ -20,6 +21,7 @@ export class Repairs {
   readonly #table: SegmentTable
   readonly #work: BackgroundWork
   readonly #appends: Appends
+  readonly #surveys: VolumeSurveys
   readonly #gossip = new Map<Segment, Gossip>()
   /** Segments that may lack log or have damage. */
   readonly #awake = new Set<Segment>()
@@ -35,6 +37,7 @@ export class Repairs {
     this.#table = table
     this.#work = work
     this.#appends = appends
+    this.#surveys = new VolumeSurveys(node, table, (segment) => this.requestGossip(segment))
   }
 
   watch(segment: Segment): void {
@@ -147,10 +150,12 @@ export class Repairs {
   }
 
   tick(): void {
+    this.#surveys.tick()
     const gossipMs = Math.max(this.#node.options.gossipMs, Math.max(0, this.#gossip.size - FEW_GROUPS_MAX) * ROUND_MS)
     for (const segment of this.#segmentsToTick()) {
       const gossip = this.#gossip.get(segment) as Gossip
-      this.#guard(() => gossip.tick(gossipMs))
+      const isIdle = !gossip.hasNewLog && this.#surveys.covers(segment)
+      this.#guard(() => gossip.tick(isIdle ? Number.POSITIVE_INFINITY : gossipMs))
       this.#repairColumns(segment)
       if (gossip.isResting && segment.damage.isEmpty) this.#awake.delete(segment)
     }

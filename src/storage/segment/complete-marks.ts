@@ -39,8 +39,10 @@ export class CompleteMarks {
   #current(): Marks {
     const table = this.#table
     const marks = new Map([...this.#stored].filter(([volume]) => table.stateOf(volume) !== undefined))
-    for (const volume of table.volumes.keys()) {
+    for (const [volume, { durable }] of table.volumes) {
       if (table.countOf(volume) < 2) continue
+      // No segment is complete above the durable LSN, so an idle volume needs no look at its segments.
+      if (marks.get(volume) === durable) continue
       const completeTo = table.of(volume).map((segment) => segment.completeTo)
       marks.set(volume, maxLsn(this.of(volume), completeTo.reduce(minLsn)))
     }

@@ -103,6 +103,10 @@ export class SegmentTable {
     return [...(this.#segments.get(volume)?.values() ?? [])]
   }
 
+  get size(): number {
+    return this.#segments.values().reduce((sum, groups) => sum + groups.size, 0)
+  }
+
   countOf(volume: VolumeId): number {
     return this.#segments.get(volume)?.size ?? 0
   }

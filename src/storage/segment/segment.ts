@@ -408,12 +408,17 @@ export class Segment {
   checkReadable(readPoint: Lsn, minScl: Lsn | null): void {
     if (this.kind === 'tail') throw new VolumeError('BadRequest', 'a tail segment holds no blocks')
     if (this.#state !== 'active') throw new VolumeError('SuspectSegment', `the segment is ${this.#state}`)
-    // In a large volume, brief announcements are applied only to the groups that they name.
-    if (readPoint > this.#complete.to) this.applyUnchanged(this.#listeningSince, this.volume.announcedVdl)
-    const complete = readPoint <= this.#complete.to || (minScl !== null && this.scl >= minScl)
+    const complete = this.isCompleteTo(readPoint) || (minScl !== null && this.scl >= minScl)
     if (complete) return
     this.#node.onReadPointAhead(this.volume.state.volume, this.group)
     throw new VolumeError('ReadPointAhead', `complete to ${this.#complete.to}, asked for ${readPoint}`)
+  }
+
+  /** Whether every durable record up to an LSN is known to be here. */
+  isCompleteTo(readPoint: Lsn): boolean {
+    // In a large volume, brief announcements are applied only to the groups that they name.
+    if (readPoint > this.#complete.to) this.applyUnchanged(this.#listeningSince, this.volume.announcedVdl)
+    return readPoint <= this.#complete.to
   }
 
   /** Reads a block of the ancestor, for a segment of a branch. */

@@ -29,6 +29,7 @@ import type { GroupId, GroupMembership, VolumeGroup } from './fleet-records.ts'
 import type { Membership } from './membership.ts'
 import { OrphanPins } from './orphan-pins.ts'
 import { chooseReplacement, crowdedGroups, rearrangedMembers } from './placement.ts'
+import { StatusPoll } from './status-poll.ts'
 
 export interface HealthOptions {
   /** A node that does not answer for this long is lost. Longer than a restart, but short, as another node may fail. */
@@ -76,6 +77,7 @@ export class FleetHealth {
   /** When each incarnation last answered, or was first missing. */
   readonly #seenMs = new Map<string, number>()
   readonly #orphans: OrphanPins
+  readonly #poll: StatusPoll
   readonly #copies = new CopySurvey()
   #survey: Survey = { present: new Set(), available: [], isLost: () => false, shouldMove: () => false }
   #groups = 0
@@ -83,6 +85,7 @@ export class FleetHealth {
   constructor(dependencies: VolumeDependencies, membership: Membership, options: Partial<HealthOptions> = {}) {
     this.#dependencies = dependencies
     this.#membership = membership
+    this.#poll = new StatusPoll(dependencies.client)
     this.#orphans = new OrphanPins(dependencies, membership.records)
     this.#options = { ...DEFAULT_HEALTH_OPTIONS, ...options }
   }
@@ -100,9 +103,10 @@ export class FleetHealth {
   /** Requests the status of all nodes, and tells them the changes that they have missed. It may run during `repair`. */
   async check(): Promise<CheckReport> {
     const registered = await this.#membership.records.nodes()
+    this.#poll.keepOnly(registered.map(({ address }) => address))
     const { answers } = await gather(
       registered,
-      async ({ address }) => (await this.#dependencies.client.call(address, 'status', {})).value,
+      ({ address }) => this.#poll.request(address),
       () => false,
     )
     const now = this.#dependencies.clock.now()
@@ -157,13 +161,18 @@ export class FleetHealth {
       address,
       incarnation,
       volumes: new Map(volumes.map((each) => [each.volume, each])),
+      /** The volumes whose state this check has sent to the node. It covers all their segments. */
+      updated: new Set<VolumeId>(),
     }))
     for (const { volume, volumeEpoch, groupId, config } of groups) {
       const outdated = nodes.flatMap((node) => {
         const reported = node.volumes.get(volume)
         const epoch = findReport(reported?.segments, groupId.group)?.membershipEpoch
         const hasMissedOpening = reported !== undefined && (reported.epochInForce ?? reported.epoch) < volumeEpoch
-        if (epoch === config.epoch && !hasMissedOpening) return []
+        if (epoch === config.epoch) {
+          if (!hasMissedOpening || node.updated.has(volume)) return []
+          node.updated.add(volume)
+        }
         return (
           config.members.find(({ incarnation }) => incarnation === node.incarnation) ??
           (epoch === undefined ? [] : node)

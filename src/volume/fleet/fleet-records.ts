@@ -28,11 +28,53 @@ export interface VolumeGroup {
 
 export type GroupMembership = GroupId & { readonly config: GroupConfig }
 
+type VolumeCells = ReadonlyMap<string, Versioned<VolumeRecord>>
+type GroupCells = ReadonlyMap<string, GroupConfig>
+
+function membershipsOf(volumes: VolumeCells, configs: GroupCells): GroupMembership[] {
+  const live = volumes.values().filter(({ record }) => record.stage !== 'deleting')
+  const placements = new Set(live.map(({ record }) => record.placement))
+  return [...configs].flatMap(([key, config]) => {
+    const placement = parseVolumeName(key.split('/')[1] ?? '')
+    return placement !== undefined && placements.has(placement) ? [{ placement, group: config.group, config }] : []
+  })
+}
+
+function groupsOf(volumes: VolumeCells, configs: GroupCells): VolumeGroup[] {
+  const found: VolumeGroup[] = []
+  for (const { record } of volumes.values()) {
+    if (record.stage === 'deleting') continue
+    const { id: volume, placement, truncations } = record
+    for (const [group, stage] of record.groups) {
+      // A group whose creation was interrupted may have no configuration.
+      if (stage !== 'active') continue
+      const config = configs.get(groupKey(placement, group))
+      if (config === undefined) throw new VolumeError('NotFound', `the registry has no ${groupKey(placement, group)}`)
+      found.push({ volume, volumeEpoch: epochInForce(record), truncations, groupId: { placement, group }, config })
+    }
+  }
+  return found
+}
+
+/** Returns a function that repeats its last result for the same arguments. */
+function lastResultOf<T>(build: (volumes: VolumeCells, configs: GroupCells) => T): typeof build {
+  let last: { readonly volumes: VolumeCells; readonly configs: GroupCells; readonly result: T } | undefined
+  return (volumes, configs) => {
+    if (last?.volumes !== volumes || last.configs !== configs)
+      last = { volumes, configs, result: build(volumes, configs) }
+    return last.result
+  }
+}
+
 /** Results are never older than the call. */
 export class FleetRecords {
   readonly #nodes: CellCache<FleetNode>
   readonly #volumes: CellCache<Versioned<VolumeRecord>>
   readonly #groups: CellCache<GroupConfig>
+
+  /** Lists of all groups are built again only after a change, which gives a cache a new map. */
+  readonly #membershipsOf = lastResultOf(membershipsOf)
+  readonly #groupsOf = lastResultOf(groupsOf)
 
   constructor(dependencies: CellCacheDependencies) {
     this.#nodes = new CellCache(dependencies, 'node/', parseNodeRecord)
@@ -55,32 +97,13 @@ export class FleetRecords {
    * All memberships that a volume uses or may use later, each once. They include groups that are being created, and groups that
    * only a deleted branch had: the next volume that grows into such a group gets its members.
    */
-  async memberships(): Promise<GroupMembership[]> {
-    const live = (await this.volumes()).filter(({ record }) => record.stage !== 'deleting')
-    const placements = new Set(live.map(({ record }) => record.placement))
-    return [...(await this.#groups.read())].flatMap(([key, config]) => {
-      const placement = parseVolumeName(key.split('/')[1] ?? '')
-      return placement !== undefined && placements.has(placement) ? [{ placement, group: config.group, config }] : []
-    })
+  async memberships(): Promise<readonly GroupMembership[]> {
+    return this.#membershipsOf(await this.#volumes.read(), await this.#groups.read())
   }
 
   /** The groups of all volumes that are not being deleted. @throws VolumeError `NotFound` when one was deleted meanwhile */
-  async groups(): Promise<VolumeGroup[]> {
+  async groups(): Promise<readonly VolumeGroup[]> {
     // In this order, as the record of a group exists before a volume calls it active.
-    const volumes = await this.volumes()
-    const configs = await this.#groups.read()
-    const found: VolumeGroup[] = []
-    for (const { record } of volumes) {
-      if (record.stage === 'deleting') continue
-      const { id: volume, placement, truncations } = record
-      for (const [group, stage] of record.groups) {
-        // A group whose creation was interrupted may have no configuration.
-        if (stage !== 'active') continue
-        const config = configs.get(groupKey(placement, group))
-        if (config === undefined) throw new VolumeError('NotFound', `the registry has no ${groupKey(placement, group)}`)
-        found.push({ volume, volumeEpoch: epochInForce(record), truncations, groupId: { placement, group }, config })
-      }
-    }
-    return found
+    return this.#groupsOf(await this.#volumes.read(), await this.#groups.read())
   }
 }

@@ -306,7 +306,7 @@ export class Membership {
   }
 
   /** All groups of all volumes, with their configuration. */
-  listGroups(): Promise<VolumeGroup[]> {
+  listGroups(): Promise<readonly VolumeGroup[]> {
     return this.records.groups()
   }
 

@@ -8,13 +8,21 @@
 import type { Calls, SegmentReport } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { type GroupConfig, type Member, readQuorum } from '../../protocol/group.ts'
-import { type GroupIndex, type Lsn, maxLsn, type VolumeId, volumeName, ZERO_LSN } from '../../protocol/lsn.ts'
+import {
+  type GroupIndex,
+  groupIndex,
+  type Lsn,
+  maxLsn,
+  type VolumeId,
+  volumeName,
+  ZERO_LSN,
+} from '../../protocol/lsn.ts'
 import { isSatisfied } from '../../protocol/quorum.ts'
 import { decodeRecords, type RedoRecord } from '../../protocol/record.ts'
 import { FEW_GROUPS_MAX } from '../../protocol/segment-reports.ts'
 import { gather } from '../nodes/gather.ts'
 import { listNodes } from '../records/fleet-nodes.ts'
-import { readGroup, readVolume } from '../records/registry-cells.ts'
+import { readGroup, readVolume, type Versioned } from '../records/registry-cells.ts'
 import type { VolumeRecord } from '../records/volume-record.ts'
 import type { VolumeDependencies } from './volume-dependencies.ts'
 
@@ -52,6 +60,7 @@ export class VolumeLog {
   readonly #groups = new Map<GroupIndex, GroupProgress>()
   /** Received records by the record before them. */
   readonly #received = new Map<Lsn, RedoRecord>()
+  #record: Versioned<VolumeRecord> | undefined
   #survey: Survey | undefined
   /** Nodes whose last call in a survey failed. Surveys still ask them, but do not wait for them. */
   readonly #failed = new Set<string>()
@@ -85,7 +94,8 @@ export class VolumeLog {
   async #groupsToAsk(): Promise<Survey> {
     const { registry, clock } = this.#dependencies
     if (this.#survey !== undefined && clock.now() < this.#survey.untilMs) return this.#survey
-    const { record } = await readVolume(registry, this.#volume)
+    this.#record = await readVolume(registry, this.#volume, this.#record)
+    const { record } = this.#record
     const active = [...record.groups].filter(([, stage]) => stage === 'active').map(([group]) => group)
     if (active.length <= FEW_GROUPS_MAX) return { record, groups: active, untilMs: 0 }
     const groups = await this.#withLaterLog(active)
@@ -101,9 +111,12 @@ export class VolumeLog {
     const awaited = new Set(addresses).difference(this.#failed)
     const ask = async (address: string): Promise<readonly SegmentReport[]> => {
       try {
-        const { value } = await client.call(address, 'head', argument)
+        // Only durable log is read, and the head of one group spares the node a look at all its segments.
+        const { value } = await client.call(address, 'head', { ...argument, group: groupIndex(0) })
+        const isIdle = maxLsn(value.vdl, this.#durable) <= argument.above
+        const segments = isIdle ? [] : (await client.call(address, 'head', argument)).value.segments
         this.#failed.delete(address)
-        return value.segments
+        return segments
       } catch (error) {
         this.#failed.add(address)
         throw error

@@ -21,9 +21,15 @@ const VOLUME: RecordFormat<VolumeRecord> = { parse: parseVolumeRecord, format: f
 const GROUP: RecordFormat<GroupConfig> = { parse: parseGroupRecord, format: formatGroupRecord }
 
 /** @throws VolumeError `NotFound` */
-async function read<T>(registry: Registry, key: string, form: RecordFormat<T>): Promise<Versioned<T>> {
+async function read<T>(
+  registry: Registry,
+  key: string,
+  form: RecordFormat<T>,
+  known?: Versioned<T>,
+): Promise<Versioned<T>> {
   const cell = await registry.get(key)
   if (cell === undefined) throw new VolumeError('NotFound', `the registry has no ${key}`)
+  if (cell.version === known?.version) return known
   return { record: form.parse(cell.value), version: cell.version }
 }
 
@@ -49,8 +55,12 @@ async function change<T>(
   return { record: changed as T, version }
 }
 
-export const readVolume = (registry: Registry, id: VolumeId): Promise<Versioned<VolumeRecord>> =>
-  read(registry, volumeKey(id), VOLUME)
+/** @param known an earlier result, which is returned if it is still current: a large record takes milliseconds to parse */
+export const readVolume = (
+  registry: Registry,
+  id: VolumeId,
+  known?: Versioned<VolumeRecord>,
+): Promise<Versioned<VolumeRecord>> => read(registry, volumeKey(id), VOLUME, known)
 
 /** @throws VolumeError `Conflict` while the volume is being restored: only its writer knows which blocks are missing */
 export async function checkRestored(registry: Registry, id: VolumeId): Promise<void> {

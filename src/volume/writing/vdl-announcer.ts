@@ -13,6 +13,8 @@ const ANNOUNCE_INTERVAL_MS = 10
 const ANNOUNCE_ALL_INTERVAL_MS = 1000
 /** The same for each group, if that is longer: at most 30 kB a second for each node. */
 const ANNOUNCE_ALL_MS_PER_GROUP = 0.4
+/** The same while all points would only be repeated: about a minute at 128 TiB. A node that reconnects is probed at once. */
+const REPEAT_ALL_MS_PER_GROUP = 4
 
 export class VdlAnnouncer {
   readonly #volume: VolumeId
@@ -22,6 +24,7 @@ export class VdlAnnouncer {
   /** The last record of each group whose announced point has not reached it. */
   readonly #changed = new Map<GroupIndex, Lsn>()
   #announced: Lsn = ZERO_LSN
+  #announcedWithAll: Lsn | undefined
   #sequence = 0
   #changedAtMs = 0
   #allAtMs = Number.NEGATIVE_INFINITY
@@ -51,13 +54,17 @@ export class VdlAnnouncer {
 
   /** @param sentVdl the VDL that frames have sent to all nodes, or are about to send */
   tick(nowMs: number, sentVdl: Lsn = ZERO_LSN): void {
-    const allMs = Math.max(ANNOUNCE_ALL_INTERVAL_MS, this.#durability.points().size * ANNOUNCE_ALL_MS_PER_GROUP)
-    const complete = nowMs - this.#allAtMs >= allMs
     const { vdl } = this.#durability
+    const groupMs = vdl === this.#announcedWithAll ? REPEAT_ALL_MS_PER_GROUP : ANNOUNCE_ALL_MS_PER_GROUP
+    const allMs = Math.max(ANNOUNCE_ALL_INTERVAL_MS, this.#durability.points().size * groupMs)
+    const complete = nowMs - this.#allAtMs >= allMs
     if (!complete && (vdl <= sentVdl || vdl === this.#announced || nowMs - this.#changedAtMs < ANNOUNCE_INTERVAL_MS))
       return
     this.#changedAtMs = nowMs
-    if (complete) this.#allAtMs = nowMs
+    if (complete) {
+      this.#allAtMs = nowMs
+      this.#announcedWithAll = vdl
+    }
     const points = complete
       ? [...this.#durability.points()]
       : [...this.#changed.keys()].map((group) => [group, this.#durability.groupPoint(group)] as const)

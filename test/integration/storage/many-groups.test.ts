@@ -6,6 +6,8 @@ import { groupIndex, lsn, ZERO_LSN } from '../../../src/protocol/lsn.ts'
 import { MessageType } from '../../../src/protocol/message.ts'
 import { FEW_GROUPS_MAX } from '../../../src/protocol/segment-reports.ts'
 import { waitUntilCaughtUp } from '../../../src/volume/fleet/catch-up.ts'
+import { FleetHealth } from '../../../src/volume/fleet/fleet-health.ts'
+import { StatusPoll } from '../../../src/volume/fleet/status-poll.ts'
 import { fullNodes, hasCode, openNew, put, valueIn, valuesIn, writeDurably } from '../../support/storage/blocks.ts'
 import { isolated, LocalFleet, SMALL } from '../../support/storage/local-fleet.ts'
 
@@ -202,6 +204,84 @@ describe('a volume with many groups', () => {
     const view = await fleet.client().volumes.view(volume, await writeDurably(writer, put(BLOCKS[5]! + 7, 1)))
     const answers = await Promise.all([0, 7, 8].map((block) => view.mayHaveBlocksFrom(groupIndex(5), block)))
     assert.deepEqual(answers, [true, true, false])
+  })
+})
+
+describe('an idle volume with many groups', () => {
+  /** Until then, a segment expects missing log from the writer. */
+  const WRITER_SILENT_MS = 5000
+  const callsOf = (fleet: LocalFleet): number => fleet.delivered[MessageType.CALL] ?? 0
+
+  it('costs one call for each pair of nodes, which also finds log that a node has never heard of', async () => {
+    const { fleet, writer, sclsOf, change } = await start(1000)
+    using _ = fleet
+    await fleet.pass(WRITER_SILENT_MS)
+    const before = callsOf(fleet)
+    await fleet.pass(1000)
+    assert(callsOf(fleet) - before <= 6 * 5)
+    fleet.drop = isolated('a1')
+    await change(2)
+    writer.close()
+    await fleet.announced()
+    assert.notDeepEqual(sclsOf('a1'), sclsOf('b1'))
+    fleet.drop = undefined
+    await fleet.pass(2500)
+    assert.deepEqual(sclsOf('a1'), sclsOf('b1'))
+  })
+
+  it('fetches missing log below the durable LSN that a node knows', async () => {
+    const { fleet, writer, volume, sclsOf, change } = await start(1000)
+    using _ = fleet
+    await fleet.pass(WRITER_SILENT_MS)
+    fleet.drop = isolated('a1')
+    const at = await change(2)
+    writer.close()
+    await fleet.announced()
+    fleet.node('a1').node.table.volumes.get(volume)?.learnDurable(at)
+    fleet.drop = undefined
+    await fleet.pass(2500)
+    assert.deepEqual(sclsOf('a1'), sclsOf('b1'))
+  })
+
+  it('has a status without its unchanged segments, from which a poll rebuilds the whole', async () => {
+    const { fleet, writer, volume, change } = await start()
+    using _ = fleet
+    const { client } = fleet.client().dependencies
+    const [poll, a1] = [new StatusPoll(client), fleet.node('a1')]
+    async function check() {
+      await fleet.announced()
+      const status = await poll.request('a1')
+      assert.deepEqual(new Set(status.volumes[0]?.segments), new Set(a1.node.table.reports(volume)))
+      return status
+    }
+    const since = (await check()).cursor!
+    assert.deepEqual((await client.call('a1', 'status', { since })).value.volumes[0]?.segments, [])
+    await change(2)
+    await check()
+    await change(3)
+    await fleet.announced()
+    writer.close()
+    a1.kill()
+    a1.start()
+    await check()
+    a1.node.changes.remove(a1.node.table.need(volume, groupIndex(5)))
+    await check()
+  })
+
+  it('needs one call to tell a node of an opening that it has missed', async () => {
+    const { fleet, writer, volume } = await start()
+    using _ = fleet
+    const { dependencies, membership, volumes } = fleet.client()
+    writer.close()
+    fleet.node('a1').kill()
+    await volumes.retire(volume)
+    fleet.node('a1').start()
+    await fleet.announced()
+    const before = callsOf(fleet)
+    await new FleetHealth(dependencies, membership).check()
+    assert(callsOf(fleet) - before < BLOCKS.length)
+    const epochOn = (name: string) => fleet.node(name).node.table.stateOf(volume)?.epoch
+    assert.equal(epochOn('a1'), epochOn('b1'))
   })
 })
 
