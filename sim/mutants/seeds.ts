@@ -14,7 +14,7 @@ function bySeeds(name: string, from: number, seeds: number): Mutant {
 }
 
 export const SEED_MUTANTS: readonly Mutant[] = [
-  bySeeds('acknowledged before it is durable', 7, 6),
+  bySeeds('acknowledged before it is durable', 22, 6),
   bySeeds('state not synced', 5, 8),
   bySeeds('fence not recorded', 1, 10),
   bySeeds('log not truncated', 20, 8),

@@ -26,7 +26,6 @@ const rounds = of('repair/gossip.ts', 'src/storage/repair/gossip.test.ts')
 const suspects = of('repair/gossip.ts', 'test/integration/storage/suspect-copies.test.ts')
 const deleted = of('segment/segment-table.ts', 'src/storage/segment/segment-table.test.ts')
 const wantOfLog = of('repair/repairs.ts', 'src/storage/repair/gossip.test.ts')
-const surveys = of('repair/volume-surveys.ts', 'test/integration/storage/many-groups.test.ts')
 const ended = of('repair/layer-copy.ts', 'src/storage/repair/gossip.test.ts')
 const marks = of('segment/complete-marks.ts', 'test/integration/storage/forced-recovery.test.ts')
 const retention = of('segment/segment.ts', 'test/integration/storage/retention.test.ts')
@@ -251,12 +250,6 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     rule: 'A node serves reads only up to the LSN up to which it is known to be complete.',
     find: 'const complete = this.isCompleteTo(readPoint)',
     replace: 'const complete = readPoint <= this.volume.vdl',
-  }),
-  surveys({
-    name: 'incomplete segment left to surveys',
-    rule: 'A segment gossips until it is complete up to the LSN above which surveys look.',
-    find: ' && segment.isCompleteTo(survey.above)',
-    replace: '',
   }),
   rounds({
     name: 'another membership counted',

@@ -189,7 +189,7 @@ export interface Calls {
   drop: { argument: { volume: VolumeId }; value: Record<string, never> }
   /** Copies the data that a branch inherits in a group into its own layers. Call it until `done`. */
   materialise: { argument: { volume: VolumeId; group: GroupIndex }; value: { done: boolean } }
-  /** With `since`, a node with a large volume lists only the segments that have changed after that status. Nodes up to 0.4.0 list all. */
+  /** A node with a large volume lists only the segments that have changed after `since`. Nodes up to 0.4.0 list all. */
   status: { argument: { since?: StatusCursor }; value: NodeStatus }
   /** Returns the free space. Writers request it once a second, to decide whether tables may grow. */
   space: { argument: Record<string, never>; value: NodeSpaceReport }

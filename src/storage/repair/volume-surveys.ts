@@ -51,7 +51,7 @@ export class VolumeSurveys {
   #survey(volume: NodeVolume, atMs: number): void {
     const argument = { volume: volume.state.volume, above: volume.durable }
     this.#latest.set(volume, { above: argument.above, atMs })
-    /** For each peer, a segment of a group that both nodes have. */
+    /** A segment of a group that both nodes have, by peer. */
     const shared = new Map<string, Segment>()
     for (const segment of this.#table.of(argument.volume))
       for (const { address } of segment.peers()) shared.set(address, segment)

@@ -383,9 +383,8 @@ export class BackgroundWork {
     if (coalescable !== undefined) return jobOf('coalesce', coalescable, this.#coalesce(coalescable))
     if (flushable !== undefined)
       return jobOf('flush', flushable, this.#flush(flushable), flushable.memory.frozen?.bytes)
-    if (detaching === undefined) return undefined
-    // Detaching adds layers below those that a compaction has chosen.
-    this.endCompactionOf(detaching)
+    // Detaching would add layers below those that the compaction has chosen.
+    if (detaching === undefined || detaching === this.#compactionJob?.segment) return undefined
     return jobOf('materialise', detaching, this.#materialised(detaching))
   }
 
