@@ -83,6 +83,26 @@ export interface Load {
 
 export const DATABASE = 'sbtest'
 
+function urlOptions({
+  protocol,
+  hostname,
+  port,
+  username,
+  password,
+  searchParams,
+}: URL): Readonly<Record<string, string>> {
+  const driver = protocol === 'mysql:' ? 'mysql' : 'pgsql'
+  const login = {
+    host: hostname,
+    port,
+    user: searchParams.get('user') ?? username,
+    password: searchParams.get('password') ?? decodeURIComponent(password),
+    db: DATABASE,
+  }
+  const options = Object.entries(login).map(([name, value]) => [`${driver}-${name}`, value])
+  return { 'db-driver': driver, ...Object.fromEntries(options) }
+}
+
 const driverOptions = (target: Target | Reach): Readonly<Record<string, string | number>> =>
   'socket' in target
     ? {
@@ -110,13 +130,13 @@ export function numberIn(output: string, pattern: RegExp): number {
 /** @param action `prepare`, `run` or `cleanup` @returns the output */
 export function runSysbench(
   { command, scripts, environment }: Sysbench,
-  target: Target | Reach,
+  target: Target | Reach | URL,
   action: string,
   { script, clients, tables, rows, seconds, signal, options: more }: Load,
 ): Promise<string> {
   const [program, ...first] = command
   const options = {
-    ...driverOptions(target),
+    ...(target instanceof URL ? urlOptions(target) : driverOptions(target)),
     threads: clients,
     tables,
     'table-size': rows,
@@ -140,9 +160,14 @@ export function runSysbench(
     })
   return new Promise((resolve, reject) => {
     child.once('error', reject)
-    child.once('close', (status) => {
+    child.once('close', (status, signalName) => {
       if (status === 0) resolve(output)
-      else reject(new Error(`sysbench ${script} ${action} failed: ${output.trim().split('\n').at(-1)}`))
+      else
+        reject(
+          new Error(
+            `sysbench ${script} ${action} failed: ${signalName ?? /^FATAL: .*/m.exec(output) ?? output.trim().split('\n').at(-1)}`,
+          ),
+        )
     })
   })
 }

@@ -11,9 +11,17 @@ import { SharedFault } from './shared-fault.ts'
 
 const FAILURES = 'results/robustness'
 
-const { values: wanted } = parseArgs({
-  options: { fault: { type: 'string', default: '' }, workload: { type: 'string', default: '' } },
-})
+export const SELECTION_OPTIONS = {
+  fault: { type: 'string', default: '' },
+  workload: { type: 'string', default: '' },
+} as const
+
+interface Selection {
+  readonly fault: string
+  readonly workload: string
+  /** The program's own arguments, for the command that repeats a failure. */
+  readonly otherArguments?: readonly string[]
+}
 
 /** A topology with its workloads. */
 class System<T extends Topology, R extends object> implements AsyncDisposable {
@@ -81,17 +89,23 @@ class System<T extends Topology, R extends object> implements AsyncDisposable {
   }
 }
 
-function commandFor(seed: number, fault: string, workload: string): string {
-  const program = `node_modules/.bin/node ${relative('.', process.argv[1]!)}`
+function commandFor(seed: number, { fault, workload, otherArguments = [] }: Selection): string {
+  const program = ['node_modules/.bin/node', relative('.', process.argv[1]!), ...otherArguments].join(' ')
   return `${TESTS_ALL ? 'BOREALIS_TEST_ALL=1 ' : ''}BOREALIS_SEED=${seed} ${program} --fault "${fault}" --workload "${workload}"`
 }
 
-let hasMatch = wanted.fault + wanted.workload === ''
+/** Undefined until a scenario is declared. */
+let hasMatch: boolean | undefined
 process.once('beforeExit', () => {
-  if (!hasMatch) throw new Error('no fault and workload match the arguments')
+  if (hasMatch === false) throw new Error('no fault and workload match the arguments')
 })
 
-export function runScenario<T extends Topology, R extends object>(title: string, scenario: Scenario<T, R>): void {
+export function runScenario<T extends Topology, R extends object>(
+  title: string,
+  scenario: Scenario<T, R>,
+  wanted: Selection = parseArgs({ options: SELECTION_OPTIONS }).values,
+): void {
+  hasMatch ??= wanted.fault + wanted.workload === ''
   const faults = scenario.faults.filter(({ name }) => `${title}: ${name}`.includes(wanted.fault))
   const names = Object.keys(scenario.workloads).filter((name) => name.includes(wanted.workload))
   if (faults.length === 0 || names.length === 0) return
@@ -113,12 +127,18 @@ export function runScenario<T extends Topology, R extends object>(title: string,
           const failedAcross = await system.inject(fault, new Random(seed).fork(fault.name), test)
           if (index === faults.length - 1 && failedAcross.length === 0) await system.finish()
           failed = failedAcross
+        } catch (error) {
+          // The test runner prints it only at the end, which may be hours away.
+          console.log(`${error}`)
+          throw error
         } finally {
           if (failed.length > 0) {
             // The remaining faults get a new topology.
             running = undefined
             await using broken = system
-            const commands = failed.map((name) => commandFor(seed, `${title}: ${fault.name}`, name)).join('\n')
+            const commands = failed
+              .map((workload) => commandFor(seed, { ...wanted, fault: `${title}: ${fault.name}`, workload }))
+              .join('\n')
             console.log(`histories and logs are in ${broken.save(commands)}; to repeat the failure:\n${commands}`)
           }
         }

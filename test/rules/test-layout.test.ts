@@ -52,7 +52,7 @@ describe('a file that no stage reaches', () => {
     const sources = sourceFiles('{bench,scripts,sim,src,test}/**/*.{ts,mjs}')
     const inTest = globSync('test/**', { cwd: root }).filter((path) => statSync(join(root, path)).isFile())
     const tests = [...findUnitFiles(root), ...e2eFiles.map(({ path }) => path)]
-    const starts = [...tests, 'sim/mutants.test.ts', 'scripts/release/main.ts']
+    const starts = [...tests, 'sim/mutants.test.ts', 'scripts/release/main.ts', 'test/robustness/endurance.ts']
     assert.deepEqual(unreachedFiles(inTest, sources, starts), [])
   })
 

@@ -1,4 +1,5 @@
-/** Random events that overlap: processes are killed or frozen, zones fail, roles change, and code is replaced. */
+/** Random events that overlap: processes are killed or frozen, zones fail, roles change, and code is replaced. Also each alone. */
+import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import type { Random } from '../../../sim/random.ts'
 import type { InstanceStatus, RegionStatus } from '../../../src/region/status/region-status.ts'
@@ -174,3 +175,49 @@ export const chaos = (defaultMs: number): Fault<OneCluster, ChaosRecord> => ({
     return { elapsed: elapsed.promise, calms, heal }
   },
 })
+
+/** Longer than the time after which an unresponsive instance is replaced. */
+const SINGLE_FAULT_MS = 15_000
+
+/** A fault that strikes nothing would report no downtime. */
+const killSurely = (find: Processes) => (draw: Draw) => {
+  assert.notEqual(find(draw).length, 0, 'there is no such process')
+  return kill(find)(draw)
+}
+
+/** Those that restart a long-lived process come last, so that a leak has time to show. */
+export const SINGLE_FAULTS: Readonly<Record<string, (draw: Draw) => unknown>> = {
+  failover: ({ home }) => home.succeeds('failover', 'demo'),
+  'writer-crash': killSurely(wholeInstance),
+  'engine-crash': killSurely(({ instance }) => identities([instance.enginePid])),
+  'file-server-crash': killSurely(fileServer),
+  'writer-hang': (draw) => suspend(wholeInstance(draw), SINGLE_FAULT_MS),
+  'reader-crash': killSurely(({ status }) =>
+    status.instances.filter(({ role }) => role === 'reader').flatMap(instanceProcesses),
+  ),
+  'zone-partition': (draw) => faultZones(draw, [draw.zone], { kind: 'cut' }),
+  'zone-hang': (draw) => suspend(storageZone(draw), SINGLE_FAULT_MS),
+  'zone-crash': killSurely(storageZone),
+  'gateway-crash': killSurely(gateway),
+  'proxy-crash': killSurely(({ home }) => identities(home.processes('pool-main.ts'))),
+  'manager-crash': killRegion,
+}
+
+export interface SingleFaultRecord {
+  readonly startMs: number
+}
+
+/** @param name a key of `SINGLE_FAULTS`. The fault has ended when it is injected */
+export function singleFault(name: string): Fault<OneCluster, SingleFaultRecord> {
+  const strike =
+    SINGLE_FAULTS[name] ?? assert.fail(`unknown fault ${name}: use ${Object.keys(SINGLE_FAULTS).join(', ')}`)
+  return {
+    name,
+    async inject({ home }, random) {
+      const [status, instance, startMs] = [await home.status(), await home.writer(), Date.now()]
+      console.log(new Date(startMs).toISOString(), name)
+      await strike({ home, random, status, instance, zone: random.pick(ZONES), zoneMs: SINGLE_FAULT_MS })
+      return { startMs, heal: () => {} }
+    },
+  }
+}

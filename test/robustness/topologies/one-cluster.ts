@@ -19,6 +19,11 @@ export async function oneCluster(engine: OneCluster['engine']): Promise<OneClust
     ...['--engine', engine, '--readers', '2', '--memory-mib', engine === 'mysql' ? '256' : '128'],
     ...NODE_SETTINGS.flatMap((setting) => ['--set', setting]),
   ])
+  return clusterIn(home, engine)
+}
+
+/** The topology of a home whose region has not started yet. */
+export function clusterIn(home: RegionHome, engine: OneCluster['engine']): OneCluster {
   home.environment.BOREALIS_HOSTS_FILE = EndpointNames.makeHostsFile(home)
   async function isComplete(): Promise<boolean> {
     const { instances, storageNodes } = await home.status()
