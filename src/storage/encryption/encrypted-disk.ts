@@ -11,8 +11,7 @@
 import type { KeyObject } from 'node:crypto'
 import { invariant, VolumeError } from '../../protocol/errors.ts'
 import { type Disk, type DiskFile, tryRead } from '../disk/disk.ts'
-import { HEAD_BYTES, SALT_BYTES, StreamCipher, streamKey } from './message-cipher.ts'
-import { openDecryption } from './real-decryption.ts'
+import { decrypt, HEAD_BYTES, SALT_BYTES, StreamCipher, streamKey, wipeLastKey } from './message-cipher.ts'
 import { needKey, type VolumeKeys } from './volume-keys.ts'
 
 export const MAGIC = new TextEncoder().encode('BRLSENC1')
@@ -29,13 +28,13 @@ function plainSize(size: number): number {
   return Math.floor(chunks / STORED_BYTES) * CHUNK_BYTES + Math.max(0, rest - HEAD_BYTES)
 }
 
-const decryption = openDecryption(CHUNK_BYTES)
+const decrypted = new Uint8Array(CHUNK_BYTES)
 
-/** Chunks that are read from the disk together: enough for the groups of a run of blocks. */
-const READ_CHUNKS_MAX = 20
-const storedChunks = new Uint8Array(READ_CHUNKS_MAX * STORED_BYTES)
+/** Chunks that are read or written together: enough for the groups of a run of blocks. */
+const CHUNKS_MAX = 20
+const storedChunks = new Uint8Array(CHUNKS_MAX * STORED_BYTES)
 
-/** The last result of `decryption`. Neighbouring data is often read one after the other. */
+/** The chunk in `decrypted`. Neighbouring data is often read one after the other. */
 const last: { file: EncryptedFile | undefined; chunk: number; bytes: Uint8Array } = {
   file: undefined,
   chunk: 0,
@@ -154,7 +153,7 @@ class EncryptedFile implements DiskFile {
     if (last.file === this && last.chunk === chunk) copyPart(last.bytes, chunk++, bytes, offset)
     while (chunk < end) {
       const from = chunkOffset(chunk)
-      const count = this.#storedEnd(Math.min(end, chunk + READ_CHUNKS_MAX)) - from
+      const count = this.#storedEnd(Math.min(end, chunk + CHUNKS_MAX)) - from
       const stored = waits ? this.#file.read(from, count, storedChunks) : tryRead(this.#file, from, count, storedChunks)
       if (stored === undefined) return undefined
       for (let at = 0; at < count; at += STORED_BYTES, chunk++)
@@ -170,7 +169,7 @@ class EncryptedFile implements DiskFile {
 
   #decrypt(chunk: number, stored: Uint8Array): Uint8Array {
     last.file = undefined
-    const plain = decryption.decrypt(this.#key, stored, contextOf(chunk))
+    const plain = decrypt(this.#key, stored, contextOf(chunk), decrypted)
     if (plain === undefined) throw new VolumeError('Corrupt', `${this.path}: chunk ${chunk} cannot be decrypted`)
     last.file = this
     last.chunk = chunk
@@ -183,34 +182,36 @@ class EncryptedFile implements DiskFile {
       this.#cipher !== undefined && offset === this.#size,
       () => `${this.path}: encrypted files are only appended to, not written at ${offset}`,
     )
-    const first = Math.floor(this.#size / CHUNK_BYTES)
-    const full: Uint8Array[] = []
+    let count = 0
     for (let at = 0; at < bytes.length; ) {
       const chunk = Math.floor(this.#size / CHUNK_BYTES)
       const used = this.#size - chunk * CHUNK_BYTES
       const part = bytes.subarray(at, at + CHUNK_BYTES - used)
       at += part.length
       this.#size += part.length
-      if (part.length === CHUNK_BYTES) full.push(...this.#cipher.encrypt(part, contextOf(chunk)))
-      else {
-        this.#tail.set(part, used)
-        this.#isTailWritten = used + part.length === CHUNK_BYTES
-        if (this.#isTailWritten) full.push(...this.#cipher.encrypt(this.#tail, contextOf(chunk)))
-      }
+      if (part.length < CHUNK_BYTES) this.#tail.set(part, used)
+      this.#isTailWritten = used + part.length === CHUNK_BYTES
+      if (!this.#isTailWritten) break
+      const message = storedChunks.subarray(count * STORED_BYTES, ++count * STORED_BYTES)
+      this.#cipher.encrypt(used === 0 ? part : this.#tail, contextOf(chunk), message)
+      if (count < CHUNKS_MAX && bytes.length - at >= CHUNK_BYTES) continue
+      this.#store(chunk + 1 - count, storedChunks.subarray(0, count * STORED_BYTES))
+      count = 0
     }
-    if (full.length > 0) this.#store(first, full)
   }
 
-  #store(chunk: number, messages: readonly Uint8Array[]): void {
-    this.#file.write(chunkOffset(chunk), Buffer.concat(messages))
+  #store(chunk: number, messages: Uint8Array): void {
+    this.#file.write(chunkOffset(chunk), messages)
     if (last.file === this) last.file = undefined
   }
 
   /** Writes the last chunk, which is not full yet. It is written again when it is. */
   #writeTail(): void {
     if (this.#isTailWritten || this.#cipher === undefined) return
-    const chunk = Math.floor(this.#size / CHUNK_BYTES)
-    this.#store(chunk, this.#cipher.encrypt(this.#tail.subarray(0, this.#size - chunk * CHUNK_BYTES), contextOf(chunk)))
+    const [chunk, used] = [Math.floor(this.#size / CHUNK_BYTES), this.#size % CHUNK_BYTES]
+    const message = storedChunks.subarray(0, HEAD_BYTES + used)
+    this.#cipher.encrypt(this.#tail.subarray(0, used), contextOf(chunk), message)
+    this.#store(chunk, message)
     this.#isTailWritten = true
   }
 
@@ -238,8 +239,8 @@ class EncryptedFile implements DiskFile {
     } finally {
       // Locking a volume closes its files, and must leave neither a key nor plaintext behind.
       last.file = undefined
-      last.bytes.fill(0)
-      decryption.wipe()
+      decrypted.fill(0)
+      wipeLastKey()
       this.#file.close()
     }
   }

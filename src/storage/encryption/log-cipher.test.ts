@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { createSecretKey, randomFillSync } from 'node:crypto'
 import { describe, it } from 'node:test'
 import { LogCipher } from './log-cipher.ts'
-import { MESSAGES_MAX, StreamCipher } from './message-cipher.ts'
+import { HEAD_BYTES, MESSAGES_MAX, StreamCipher } from './message-cipher.ts'
 
 const KEY = createSecretKey(Buffer.alloc(32, 7))
 const keys = (fillRandom = (bytes: Uint8Array): void => void randomFillSync(bytes)) => ({
@@ -56,8 +56,9 @@ describe('entries of the hot log', () => {
 
   it('get a new salt before the counter in the nonce repeats', () => {
     const stream = new StreamCipher(KEY, () => {}, MESSAGES_MAX - 1)
-    stream.encrypt(ENTRY, ENTRY)
+    const message = new Uint8Array(HEAD_BYTES + ENTRY.length)
+    stream.encrypt(ENTRY, ENTRY, message)
     assert.equal(stream.isUsedUp, true)
-    assert.throws(() => stream.encrypt(ENTRY, ENTRY), { code: 'Invariant' })
+    assert.throws(() => stream.encrypt(ENTRY, ENTRY, message), { code: 'Invariant' })
   })
 })

@@ -9,7 +9,7 @@
 import type { KeyObject } from 'node:crypto'
 import { VolumeError } from '../../protocol/errors.ts'
 import { APPEND_HEADER_BYTES } from '../../protocol/message.ts'
-import { decrypt, HEAD_BYTES, SALT_BYTES, StreamCipher, streamKey } from './message-cipher.ts'
+import { decrypt, HEAD_BYTES, SALT_BYTES, StreamCipher, streamKey, wipeLastKey } from './message-cipher.ts'
 import { needKey, type VolumeKeys } from './volume-keys.ts'
 
 /** The header of an append, without the type byte of the message. */
@@ -21,6 +21,8 @@ export const ENTRY_CIPHER_BYTES = SALT_BYTES + HEAD_BYTES
 const STREAMS_MAX = 1000
 
 const EMPTY = new Uint8Array(0)
+
+type Allocate = (length: number) => Uint8Array
 
 export class LogCipher {
   readonly #keys: VolumeKeys
@@ -42,6 +44,7 @@ export class LogCipher {
     this.#version = this.#keys.version
     this.#streams.clear()
     this.#read.clear()
+    wipeLastKey()
   }
 
   #stream(keyId: string): StreamCipher {
@@ -67,10 +70,10 @@ export class LogCipher {
   }
 
   /** @param keyId undefined: the volume is not encrypted @throws VolumeError `KeyUnavailable` */
-  encryptEntry(keyId: string | undefined, entry: Uint8Array): readonly Uint8Array[] {
+  encryptEntry(keyId: string | undefined, entry: Uint8Array, allocate?: Allocate): readonly Uint8Array[] {
     if (keyId === undefined) return [entry]
     const header = entry.subarray(0, HEADER_BYTES)
-    return [header, ...this.encrypt(keyId, entry.subarray(HEADER_BYTES), header)]
+    return [header, ...this.encrypt(keyId, entry.subarray(HEADER_BYTES), header, allocate)]
   }
 
   /** @throws VolumeError `KeyUnavailable`, `Corrupt` */
@@ -85,23 +88,16 @@ export class LogCipher {
   }
 
   /** Encrypts any other bytes of a volume. @throws VolumeError `KeyUnavailable` */
-  encrypt(keyId: string, bytes: Uint8Array, context: Uint8Array = EMPTY): Uint8Array[] {
+  encrypt(keyId: string, bytes: Uint8Array, context: Uint8Array = EMPTY, allocate?: Allocate): Uint8Array[] {
     const stream = this.#stream(keyId)
-    return [stream.salt, ...stream.encrypt(bytes, context)]
+    const message = allocate?.(HEAD_BYTES + bytes.length) ?? new Uint8Array(HEAD_BYTES + bytes.length)
+    stream.encrypt(bytes, context, message)
+    return [stream.salt, message]
   }
 
   /** @throws VolumeError `KeyUnavailable`, `Corrupt` */
   decrypt(keyId: string, message: Uint8Array, context: Uint8Array = EMPTY): Uint8Array {
-    const cipherAt = SALT_BYTES + HEAD_BYTES
-    const plain =
-      message.length < cipherAt
-        ? undefined
-        : decrypt(
-            this.#keyOf(keyId, message.subarray(0, SALT_BYTES)),
-            message.subarray(SALT_BYTES, cipherAt),
-            message.subarray(cipherAt),
-            context,
-          )
+    const plain = decrypt(this.#keyOf(keyId, message.subarray(0, SALT_BYTES)), message.subarray(SALT_BYTES), context)
     if (plain === undefined) throw new VolumeError('Corrupt', 'encrypted data was changed, or has another key')
     return plain
   }

@@ -1,5 +1,5 @@
 /**
- * AES-256-GCM for everything that a storage node writes. Hot path: 3 to 4 us for 1 KiB, 7 us for 16 KiB.
+ * AES-256-GCM for everything that a storage node writes. Hot path.
  *
  * No pair of key and nonce is ever used for two messages:
  *
@@ -12,24 +12,21 @@
  *
  * A message consists of a head (nonce, tag) and the ciphertext, which is as long as the plaintext.
  */
-import { createCipheriv, createDecipheriv, createSecretKey, hkdfSync, type KeyObject } from 'node:crypto'
+import { createSecretKey, hkdfSync, type KeyObject } from 'node:crypto'
 import { VolumeError } from '../../protocol/errors.ts'
+import { cipherContext } from '../../system/crypto/cipher-context.ts'
 
 export const SALT_BYTES = 16
-export const NONCE_BYTES = 12
+const NONCE_BYTES = 12
 const COUNTER_BYTES = 4
 const TAG_BYTES = 16
 export const HEAD_BYTES = NONCE_BYTES + TAG_BYTES
 
 export const MESSAGES_MAX = 2 ** (8 * COUNTER_BYTES)
 
-/** Larger pieces get memory of their own from the system each time, which takes longer than encrypting them. */
-const PIECE_BYTES = 32 << 10
-
 const ALGORITHM = 'aes-256-gcm'
-export const KEY_BYTES = 32
+const KEY_BYTES = 32
 const PURPOSE = 'borealis storage'
-const OPTIONS = { authTagLength: TAG_BYTES }
 
 /** Fills an array with random bytes of the operating system. */
 export type FillRandom = (bytes: Uint8Array) => void
@@ -40,6 +37,10 @@ export function streamKey(dataKey: KeyObject, salt: Uint8Array): KeyObject {
   bytes.fill(0)
   return key
 }
+
+const nonce = new Uint8Array(NONCE_BYTES)
+const nonceView = new DataView(nonce.buffer)
+const randomPart = nonce.subarray(COUNTER_BYTES)
 
 /** Encrypts the messages of one stream. */
 export class StreamCipher {
@@ -62,40 +63,33 @@ export class StreamCipher {
 
   /**
    * @param context is authenticated, but not part of the message
-   * @returns the head, and the ciphertext in pieces
+   * @param message receives the result; it is `HEAD_BYTES` longer than the plaintext
    */
-  encrypt(plaintext: Uint8Array, context: Uint8Array): Uint8Array[] {
+  encrypt(plaintext: Uint8Array, context: Uint8Array, message: Uint8Array): void {
     if (this.isUsedUp) throw new VolumeError('Invariant', 'a nonce would repeat')
-    const head = new Uint8Array(HEAD_BYTES)
-    const nonce = head.subarray(0, NONCE_BYTES)
-    this.#fillRandom(nonce.subarray(COUNTER_BYTES))
-    new DataView(head.buffer).setUint32(0, this.#messages++)
-    const cipher = createCipheriv(ALGORITHM, this.key, nonce, OPTIONS).setAAD(context)
-    const message = [head]
-    for (let at = 0; at < plaintext.length; at += PIECE_BYTES)
-      message.push(cipher.update(plaintext.subarray(at, at + PIECE_BYTES)))
-    cipher.final()
-    head.set(cipher.getAuthTag(), NONCE_BYTES)
-    return message
+    this.#fillRandom(randomPart)
+    nonceView.setUint32(0, this.#messages++)
+    message.set(nonce)
+    const [tag, output] = [message.subarray(NONCE_BYTES, HEAD_BYTES), message.subarray(HEAD_BYTES)]
+    cipherContext(ALGORITHM).encrypt({ key: this.key, iv: nonce, input: plaintext, output, aad: context, tag })
   }
 }
 
-/** @returns undefined if the message was not encrypted with this key and context, or was changed */
+/**
+ * @param into at least as long as the plaintext
+ * @returns undefined if the message was not encrypted with this key and context, or was changed
+ */
 export function decrypt(
   key: KeyObject,
-  head: Uint8Array,
-  ciphertext: Uint8Array,
+  message: Uint8Array,
   context: Uint8Array,
+  into?: Uint8Array,
 ): Uint8Array | undefined {
-  const decipher = createDecipheriv(ALGORITHM, key, head.subarray(0, NONCE_BYTES), OPTIONS)
-    .setAAD(context)
-    .setAuthTag(head.subarray(NONCE_BYTES, HEAD_BYTES))
-  const plaintext = decipher.update(ciphertext)
-  try {
-    decipher.final()
-    // Not a `Buffer`, whose `slice` does not copy.
-    return new Uint8Array(plaintext.buffer, plaintext.byteOffset, plaintext.length)
-  } catch {
-    return undefined
-  }
+  if (message.length < HEAD_BYTES) return undefined
+  const [iv, tag] = [message.subarray(0, NONCE_BYTES), message.subarray(NONCE_BYTES, HEAD_BYTES)]
+  const input = message.subarray(HEAD_BYTES)
+  const output = into?.subarray(0, input.length) ?? new Uint8Array(input.length)
+  return cipherContext(ALGORITHM).decrypt({ key, iv, input, output, aad: context, tag }) ? output : undefined
 }
+
+export const wipeLastKey = (): void => cipherContext(ALGORITHM).wipe()

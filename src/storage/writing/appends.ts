@@ -185,7 +185,9 @@ export class Appends {
     try {
       const cipher = this.#node.encryption.log
       positions = this.#path.log.append(
-        staged.map(({ segment, entry }) => cipher.encryptEntry(segment.volume.state.keyId, entry)),
+        staged.map(({ segment, entry }) =>
+          cipher.encryptEntry(segment.volume.state.keyId, entry, this.#staging.allocate),
+        ),
       )
     } catch (error) {
       if (!(error instanceof VolumeError)) throw error

@@ -17,22 +17,27 @@ export class Staging {
 
   /** @returns a copy that is valid until `clear` */
   copy(body: Uint8Array): Uint8Array {
-    if (body.length > CHUNK_BYTES) return body.slice()
-    if (this.#used + body.length > CHUNK_BYTES) {
+    const copy = this.allocate(body.length)
+    copy.set(body)
+    return copy
+  }
+
+  /** @returns memory that is valid until `clear` */
+  readonly allocate = (length: number): Uint8Array => {
+    if (length > CHUNK_BYTES) return new Uint8Array(length)
+    if (this.#used + length > CHUNK_BYTES) {
       this.#chunk++
       this.#used = 0
     }
     let chunk = this.#chunks[this.#chunk]
-    const end = this.#used + body.length
+    const end = this.#used + length
     if (chunk === undefined || end > chunk.length) {
       // Earlier copies keep the smaller chunk alive.
       chunk = new Uint8Array(Math.min(CHUNK_BYTES, Math.max(CHUNK_BYTES_MIN, 2 * end)))
       this.#chunks[this.#chunk] = chunk
     }
-    const copy = chunk.subarray(this.#used, end)
-    copy.set(body)
     this.#used = end
-    return copy
+    return chunk.subarray(end - length, end)
   }
 
   /** All copies may be overwritten from now on. */

@@ -3,9 +3,10 @@
  * It is for files that end with the process, so their key only exists in memory.
  *
  * XTS needs no space beside the block. It hides the content on the disk, but does not detect changes.
- * Authenticated encryption would need 28 bytes of memory for each block, or a second write. Measured: 5 us for 8 KiB, 8 us for 16 KiB.
+ * Authenticated encryption would need 28 bytes of memory for each block, or a second write.
  */
-import { createCipheriv, createDecipheriv, createSecretKey, type KeyObject } from 'node:crypto'
+import { createSecretKey, type KeyObject } from 'node:crypto'
+import { cipherContext } from './cipher-context.ts'
 
 const ALGORITHM = 'aes-256-xts'
 /** Two keys of 32 bytes, which must differ. */
@@ -20,21 +21,23 @@ export class BlockCipher {
     this.#key = createSecretKey(key)
   }
 
-  /** @param bytes at least 16 @returns memory that the caller owns */
-  encrypt(block: number, bytes: Uint8Array): Uint8Array {
-    return asBytes(createCipheriv(ALGORITHM, this.#key, tweak(block)).update(bytes))
+  /** @param input at least 16 bytes @param output may be the input */
+  encrypt(block: number, input: Uint8Array, output: Uint8Array = new Uint8Array(input.length)): Uint8Array {
+    cipherContext(ALGORITHM).encrypt({ key: this.#key, iv: tweakOf(block), input, output })
+    return output
   }
 
-  decrypt(block: number, bytes: Uint8Array): Uint8Array {
-    return asBytes(createDecipheriv(ALGORITHM, this.#key, tweak(block)).update(bytes))
+  decrypt(block: number, input: Uint8Array, output: Uint8Array = new Uint8Array(input.length)): Uint8Array {
+    cipherContext(ALGORITHM).decrypt({ key: this.#key, iv: tweakOf(block), input, output })
+    return output
   }
 }
 
-function tweak(block: number): Uint8Array {
-  const bytes = new Uint8Array(NUMBER_BYTES)
-  new DataView(bytes.buffer).setFloat64(0, block)
-  return bytes
-}
+const tweak = new Uint8Array(NUMBER_BYTES)
+const tweakView = new DataView(tweak.buffer)
 
-/** A `Buffer` behaves differently, for example in `slice`. */
-const asBytes = ({ buffer, byteOffset, length }: Buffer): Uint8Array => new Uint8Array(buffer, byteOffset, length)
+/** The memory is used again for the next block. */
+function tweakOf(block: number): Uint8Array {
+  tweakView.setFloat64(0, block)
+  return tweak
+}

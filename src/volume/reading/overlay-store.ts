@@ -25,6 +25,7 @@ export class OverlayStore {
   readonly #file: DiskFile
   readonly #blockBytes: number
   readonly #cipher: BlockCipher | undefined
+  readonly #encrypted: Uint8Array
   #slotsMax: number
   readonly #slots = new Map<BlockNumber, number>()
   readonly #free: number[] = []
@@ -37,6 +38,7 @@ export class OverlayStore {
   constructor(file: DiskFile, blockBytes: number, bytesMax: number, cipher?: BlockCipher) {
     this.#file = file
     this.#cipher = cipher
+    this.#encrypted = new Uint8Array(blockBytes)
     this.#blockBytes = blockBytes
     this.#slotsMax = Math.floor(bytesMax / blockBytes)
   }
@@ -67,7 +69,7 @@ export class OverlayStore {
     if (slot === undefined) return undefined
     if (slot === ZEROS) return new Uint8Array(this.#blockBytes)
     const stored = this.#file.read(slot * this.#blockBytes, this.#blockBytes)
-    return this.#cipher?.decrypt(slot, stored) ?? stored
+    return this.#cipher?.decrypt(slot, stored, stored) ?? stored
   }
 
   /** The number of blocks that can still be added. */
@@ -81,7 +83,7 @@ export class OverlayStore {
     const isNew = present === undefined || present === ZEROS
     const slot = isNew ? this.#allocateSlot() : present
     try {
-      this.#file.write(slot * this.#blockBytes, this.#cipher?.encrypt(slot, bytes) ?? bytes)
+      this.#file.write(slot * this.#blockBytes, this.#cipher?.encrypt(slot, bytes, this.#encrypted) ?? bytes)
     } catch (error) {
       if (isNew) this.#free.push(slot)
       throw error
