@@ -14,8 +14,8 @@ export interface HeldGroups {
 
 /** Size of one read: 32 blocks that are not compressed. */
 export const GROUP_READ_BYTES_MAX = 288 << 10
-/** Buffers that are kept for later runs. Most blocks are in one or two layers. */
-const SPARE_BUFFERS_MAX = 4
+/** Buffers that are kept for later runs. Blocks that are updated often have deltas in most layers. */
+const SPARE_BUFFERS_MAX = 16
 
 export class GroupBuffers {
   /** The end of the blocks that are being read; 0 while single blocks are read. */

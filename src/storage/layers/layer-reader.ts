@@ -37,6 +37,9 @@ function checkIndex(bytes: Uint8Array, checksum: number): Uint8Array {
   return bytes
 }
 
+/** A read needs one group of each block. With more than this, reading the others costs more than a read for each block. */
+const GROUPS_OF_BLOCK_MAX = 3
+
 export class LayerReader implements Cached {
   touched = true
   readonly weight = 1
@@ -200,7 +203,7 @@ export class LayerReader implements Cached {
 
   /**
    * Reads the groups from `from` on, up to the blocks that end at `runEnd`, as far as they fit.
-   * @returns undefined if only the first one does, or if the disk cannot read all of them
+   * @returns undefined if only the first one does, if most of them are history, or if the disk cannot read all of them
    */
   #holdGroups(from: number, runEnd: number): HeldGroups | undefined {
     const { index } = this
@@ -209,6 +212,8 @@ export class LayerReader implements Cached {
     while (to < index.groups && index.block.at(to) < runEnd && index.offset.at(to + 1) - offset <= GROUP_READ_BYTES_MAX)
       to++
     if (to <= from + 1) return undefined
+    const blocks = index.block.at(to - 1) - index.block.at(from) + 1
+    if (to - from > GROUPS_OF_BLOCK_MAX * blocks) return undefined
     const { groups } = this.#cache
     try {
       const held = { from, to, offset, bytes: this.readGroups(from, to, groups.takeBuffer()) }

@@ -18,6 +18,8 @@ export class LayerScan {
   bytesRead = 0
   readonly #reader: LayerReader
   readonly #end: number
+  /** Is used for each piece, unless the caller keeps entries: new buffers cause full garbage collections. */
+  #buffer: Uint8Array | undefined
   #g: number
   #piece: Uint8Array = new Uint8Array(0)
   #view = new DataView(this.#piece.buffer)
@@ -62,7 +64,7 @@ export class LayerScan {
   /** Pushes the entries of the next block to `chain`, oldest first. @throws VolumeError `Corrupt` */
   pushBlock(chain: Chain): void {
     const { block } = this
-    while (this.block === block) this.#entries(this.#group(), (bytes, view, at) => chain.push(bytes, view, at))
+    while (this.block === block) this.#entries(this.#group(true), (bytes, view, at) => chain.push(bytes, view, at))
   }
 
   #entries(group: Uint8Array, each: (bytes: Uint8Array, view: DataView, at: number) => void): void {
@@ -73,10 +75,10 @@ export class LayerScan {
   }
 
   /** Checks the next group and advances. */
-  #group(): Uint8Array {
+  #group(isKept = false): Uint8Array {
     const g = this.#g
     const { offset, block } = this.index
-    if (g >= this.#pieceTo || g < this.#pieceFrom) this.#read(g)
+    if (g >= this.#pieceTo || g < this.#pieceFrom) this.#read(g, isKept)
     const base = offset.at(this.#pieceFrom)
     const group = this.#piece.subarray(offset.at(g) - base, offset.at(g + 1) - base)
     this.#reader.check(g, group)
@@ -85,11 +87,13 @@ export class LayerScan {
     return group
   }
 
-  #read(from: number): void {
+  #read(from: number, isKept: boolean): void {
     const { offset } = this.index
     let to = from + 1
     while (to < this.#end && offset.at(to + 1) - offset.at(from) <= SLICE_BYTES) to++
-    this.#piece = this.#reader.readGroups(from, to)
+    const isReused = !isKept && offset.at(to) - offset.at(from) <= SLICE_BYTES
+    if (isReused && to < this.#end) this.#buffer ??= new Uint8Array(SLICE_BYTES)
+    this.#piece = this.#reader.readGroups(from, to, isReused ? this.#buffer : undefined)
     this.#view = new DataView(this.#piece.buffer, this.#piece.byteOffset, this.#piece.byteLength)
     this.#pieceFrom = from
     this.#pieceTo = to

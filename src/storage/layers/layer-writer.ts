@@ -197,7 +197,8 @@ export class LayerWriter {
     if (block !== this.#block) {
       this.endBlock()
       this.#beginGroup(block)
-    } else if (this.#used - this.#start + length > this.#groupBytes) {
+    } else if (isBase(kind) && this.#endsAtBase) this.#nextGroup(block)
+    else if (this.#used - this.#start + length > this.#groupBytes) {
       if (isBase(kind) || kind === RecordKind.CONTROL) this.#nextGroup(block)
       else if (this.#flags & GROUP_BASED && this.#used - this.#start > this.#groupBytes) this.#splitByImage(block)
     }
@@ -223,7 +224,7 @@ export class LayerWriter {
     if (block !== this.#block) {
       this.endBlock()
       this.#beginGroup(block)
-    } else if (this.#used - this.#start + room > this.#groupBytes) this.#nextGroup(block)
+    } else if (this.#endsAtBase || this.#used - this.#start + room > this.#groupBytes) this.#nextGroup(block)
     this.#reserve(room)
   }
 
@@ -262,6 +263,11 @@ export class LayerWriter {
     this.#deltas = 0
     this.#flags = 0
     this.#lastBase = -1
+  }
+
+  /** Whether the next run of deltas would probably overflow the group, which costs an additional image. */
+  get #endsAtBase(): boolean {
+    return this.#deltas > 0 && this.#used - this.#start > this.#groupBytes / 3
   }
 
   #nextGroup(block: number): void {

@@ -141,8 +141,14 @@ function takeVersion(source: BlockSource, block: number, readPoint: Lsn, chain: 
 
 /**
  * Reads like `readBlock`, but includes all records up to the LSN `version`, even if their mini-transaction is not complete
- * there.
+ * there. The bytes are only valid until the next read.
  */
 export function readVersion(source: BlockSource, block: number, version: Lsn): BlockRead {
-  return read(source, block, version, true)
+  const { groups } = source.layers.setting.cache
+  groups.startRun(block + 1)
+  try {
+    return read(source, block, version, true)
+  } finally {
+    groups.endRun()
+  }
 }
