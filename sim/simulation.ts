@@ -55,6 +55,7 @@ const hasSlowdowns = (seed: number): boolean => seed % 64 >= 16 && seed % 64 < 3
 const SLOWDOWN_SEED = 0x510
 /** Two seeds in three use deltas with moves, apart from the first ones, which mutants name. */
 const hasMoves = (seed: number): boolean => seed >= 2000 && seed % 3 !== 0
+const hasDiskCaches = (seed: number): boolean => seed >= 3000 && seed % 5 < 2
 
 /** One seed in 128 ends with a minute without the registry, which takes seconds. */
 const hasAbsence = (seed: number): boolean => seed % 128 === 27
@@ -147,6 +148,10 @@ export class Simulation {
   }
 
   // -------------------------------------------------------------- processes
+
+  get hasDiskCaches(): boolean {
+    return hasDiskCaches(this.#dependencies.seed)
+  }
 
   get hasMoves(): boolean {
     return hasMoves(this.#dependencies.seed)

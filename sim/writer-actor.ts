@@ -7,6 +7,7 @@ import { blockNumber, type Lsn, type VolumeId, volumeName } from '../src/protoco
 import { FIRST_RECORD_FORMAT, RECORD_FORMAT } from '../src/protocol/record.ts'
 import type { Change } from '../src/volume/records/change.ts'
 import type { VolumeWriter } from '../src/volume/writing/writer.ts'
+import { faultyCacheFile } from './cache-file.ts'
 import type { SimClient } from './client.ts'
 import { type Timeline, Violation, type VolumeModel } from './oracle.ts'
 import type { Random } from './random.ts'
@@ -77,8 +78,10 @@ export class WriterActor {
 
   /** Opens the volume. */
   async open(): Promise<void> {
-    const { swarm, hasMoves } = this.#simulation
+    const { swarm, hasMoves, hasDiskCaches } = this.#simulation
+    const after = this.client.after.bind(this.client)
     const writer = await this.client.volumes.open(this.volume, {
+      cacheFile: hasDiskCaches ? faultyCacheFile(swarm.blockBytes, this.#random.fork('cache'), after) : undefined,
       cacheBytes: swarm.blockBytes * swarm.writer.cacheBlocks,
       unackedBytesMax: swarm.writer.unackedBytesMax,
       frameBytes: swarm.writer.frameBytes,

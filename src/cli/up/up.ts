@@ -7,6 +7,7 @@ import type { Home } from '../../host/home/home.ts'
 import { checkExportFolder, configuredExportFolders, EXPORT_FOLDERS } from '../../jobs/exports/export-folders.ts'
 import { nodeOptionsFrom } from '../../storage/context/node-options.ts'
 import { recordFormatMax } from '../../storage/zone/real-format-limit.ts'
+import { diskCacheBytes } from '../../system/process/disk-cache-size.ts'
 import { planPageWorkers } from '../../system/process/page-worker-plan.ts'
 import { UsageError } from '../../system/user-error.ts'
 import type { definition } from '../definitions/up.ts'
@@ -39,6 +40,7 @@ export async function run(home: Home, { values }: Input<typeof definition>): Pro
   const memoryMib = parseMemory(values['memory-mib'])
   nodeOptionsFrom(values.set)
   planPageWorkers()
+  diskCacheBytes(0)
   recordFormatMax()
   const readers = parseReaders(values.readers)
   const copies = values.copies === undefined ? undefined : parseCopies(values.copies)

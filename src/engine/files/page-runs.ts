@@ -5,7 +5,6 @@ import type { DataFile } from '../interface/file-rules.ts'
 const GAP_PAGES_MAX = 2
 /** The size of one response of a storage node. */
 const RUN_BYTES_MAX = 256 << 10
-const BLOCK_BYTES = 8192
 
 export interface PageRun {
   readonly file: DataFile
@@ -28,12 +27,7 @@ export function runsOf(file: DataFile, pages: Iterable<number>, pageBytes: numbe
 /** @param pendingBytesMax no further read begins while this much is requested, so that the engine's own reads get through */
 export async function readRuns(runs: readonly PageRun[], bytesMax: number, pendingBytesMax: number): Promise<void> {
   const unused = new Uint8Array(RUN_BYTES_MAX)
-  const read = async ({ file, offset, bytes }: PageRun): Promise<void> => {
-    await file.read(offset, unused.subarray(0, bytes))
-    // The cache takes a long read for a scan, and only keeps the blocks that are read again. Backwards, nothing is read ahead.
-    for (let at = offset + bytes - BLOCK_BYTES; at >= offset; at -= BLOCK_BYTES)
-      await file.read(at, unused.subarray(0, 1))
-  }
+  const read = async ({ file, offset, bytes }: PageRun) => file.read(offset, unused.subarray(0, bytes))
   const pending: Promise<number>[] = []
   let [totalBytes, pendingBytes] = [0, 0]
   for (const run of runs) {

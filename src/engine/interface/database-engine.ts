@@ -93,8 +93,6 @@ export interface EngineInstance extends EngineChanges {
   readonly cgroup: Cgroup | undefined
   /** The engine's memory; for a serverless instance, that of its maximum capacity. */
   readonly memoryBytes: number
-  /** The pages that the file server can read ahead of a recovery. Default: none. */
-  readonly readAheadBytesMax?: number
   /** The memory of a serverless instance at its minimum capacity, which its engine starts with; default: it does not scale. */
   readonly minMemoryBytes?: number
   /** Free space that temporary files must leave on the local disk, which storage nodes use as well. */
@@ -152,6 +150,8 @@ export interface VolumeSpace {
   readonly bytesUsed: number | null
   /** Whether tables cannot grow. */
   readonly isShort: boolean
+  /** The pages that the file server can read ahead of a recovery. */
+  readonly readAheadBytes: number
 }
 
 export type EngineState =

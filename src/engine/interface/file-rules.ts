@@ -100,6 +100,8 @@ export interface FileRules {
    * @param bytesMax the part of the cache that may be used
    */
   readAheadOfRecovery(files: DataFiles, bytesMax: number): Promise<void>
+  /** Whether the engine's reads of pages wait for that. A page that is read alone costs a storage node several times as much. */
+  readonly awaitsReadAhead?: boolean
   /** undefined: readers get the replication log from the writer only. */
   readonly copiedLog: CopiedLog | undefined
   /** Default: a reader has to restart to become the writer. */

@@ -135,7 +135,7 @@ export class PostgresDatabase implements DatabaseEngine {
   #running: RunningEngine | undefined
   /** Set while a writer runs. */
   #pacer: CheckpointPacer | undefined
-  #space: VolumeSpace = { bytesUsed: null, isShort: false }
+  #space: VolumeSpace = { bytesUsed: null, isShort: false, readAheadBytes: 0 }
   /** Open from before a start until the engine has ended. */
   #requests: SqlRequests | undefined
   #members: readonly ClusterMember[] = []
@@ -421,13 +421,13 @@ export class PostgresDatabase implements DatabaseEngine {
 
   #paceCheckpoints(): CheckpointPacer {
     return new CheckpointPacer({
-      readAheadBytesMax: this.#instance.readAheadBytesMax ?? 0,
-      bytesUsed: () => this.#space.bytesUsed,
+      space: () => this.#space,
       walLsn: () => this.#running?.figures.walLsn ?? null,
       allowsLongReplay: (needsRestart) => this.#allowsLongReplay(needsRestart),
       sample: () => this.#server.session((query) => sampleWrites(query, this.#server.version.major)),
       checkpoint: () => this.#server.checkpoint(),
       reconfigure: () => this.#reconfigure(),
+      onError: (error) => this.#events.onError('adapting the checkpoint distance', error),
     })
   }
 

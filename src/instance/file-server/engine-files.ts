@@ -52,6 +52,7 @@ export class EngineFiles implements FileOperations {
   readonly #limited = new Set<Ino>()
   /** Files that were created during the present shortage of space; undefined while there is none. */
   #createdInShortage: Set<Ino> | undefined
+  #readsHeld: Promise<void> | undefined
 
   constructor(files: FileOperations, rules: FileRules, workers?: PageWorkers) {
     this.#workers = workers
@@ -67,6 +68,13 @@ export class EngineFiles implements FileOperations {
 
   set isShortOfSpace(isShort: boolean) {
     this.#createdInShortage = isShort ? (this.#createdInShortage ?? new Set()) : undefined
+  }
+
+  /** Makes reads of pages wait. */
+  holdPageReads(until: Promise<void>): void {
+    this.#readsHeld = until.then(() => {
+      this.#readsHeld = undefined
+    })
   }
 
   /** Hot path: called for each write. */
@@ -246,7 +254,8 @@ export class EngineFiles implements FileOperations {
   }
 
   read(target: Ino, offset: number, into: Uint8Array): Eventual<number> {
-    return this.#files.read(target, offset, into)
+    if (this.#readsHeld === undefined || !this.#pageBytes.has(target)) return this.#files.read(target, offset, into)
+    return this.#readsHeld.then(() => this.#files.read(target, offset, into))
   }
 
   write(target: Ino, offset: number, bytes: Uint8Array, onAccepted?: () => void): Eventual<number> {

@@ -356,14 +356,14 @@ export class FileServer {
 
   #report(): void {
     this.#reportedAtMs = performance.now()
-    const { figures, overlayBytes, rebuild, rebuildWhen } = this.#served ?? INITIAL_REPORT
+    const { figures, overlayBytes, rebuild, rebuildWhen, readAheadBytes } = this.#served ?? INITIAL_REPORT
     const copied = { oldestWal: this.#copies?.oldest ?? null, logCopies: this.#copies?.count ?? 0 }
     const hasLease = this.#renewals?.isOn ?? false
     const pageCache = this.#mount?.server.pageCache ?? null
     const awaitsCheckpoint = this.#promoted?.shown.firstCheckpoint !== undefined
     const isShortOfSpace = this.#served?.files.isShortOfSpace ?? false
     const served = { figures, overlayBytes, rebuild, rebuildWhen, pageCache, awaitsCheckpoint, isShortOfSpace }
-    void this.#send({ report: { storage: this.#storage, ...served, ...copied, hasLease } })
+    void this.#send({ report: { storage: this.#storage, ...served, ...copied, hasLease, readAheadBytes } })
   }
 
   #checkLater(): void {

@@ -7,6 +7,7 @@ import { type BlockNumber, blockNumber, ZERO_LSN } from '../../protocol/lsn.ts'
 import type { TakeBlock } from '../../volume/reading/read-blocks.ts'
 import { BlockCache } from '../../volume/writing/block-cache.ts'
 import { SCAN_BLOCKS_MIN } from '../../volume/writing/block-reads.ts'
+import type { CacheFile } from '../../volume/writing/disk-cache.ts'
 
 interface Waiter {
   readonly take: (bytes: Uint8Array) => void
@@ -25,8 +26,8 @@ export class ReadCache {
   readonly #pending = new Map<BlockNumber, Waiter[]>()
 
   /** @param scanBytesMax the part of the cache that scans use */
-  constructor(blockBytes: number, bytesMax: number, read: ReadBlocks, scanBytesMax?: number) {
-    this.#blocks = new BlockCache(blockBytes, bytesMax, scanBytesMax)
+  constructor(blockBytes: number, bytesMax: number, read: ReadBlocks, scanBytesMax?: number, file?: CacheFile) {
+    this.#blocks = new BlockCache(blockBytes, bytesMax, scanBytesMax, file)
     this.#read = read
   }
 
@@ -40,7 +41,7 @@ export class ReadCache {
       if (waiters !== undefined) waiters.push(waiter)
       else {
         this.#pending.set(block, [waiter])
-        this.#fetch(block, 1)
+        if (!this.#loadFromDisk(block, 1)) this.#fetch(block, 1)
       }
     })
   }
@@ -62,10 +63,10 @@ export class ReadCache {
     let missing = 0
     for (let i = 0; i <= count; i++) {
       const block = blockNumber(first + i)
-      if (i < count && this.#blocks.get(block) === undefined && !this.#pending.has(block)) {
-        this.#pending.set(block, [])
-        missing++
-      } else if (missing > 0) {
+      const isNew = i < count && this.#blocks.get(block) === undefined && !this.#pending.has(block)
+      if (isNew) this.#pending.set(block, [])
+      if (isNew && !this.#loadFromDisk(block, count)) missing++
+      else if (missing > 0) {
         this.#fetch(blockNumber(block - missing), missing)
         missing = 0
       }
@@ -77,18 +78,35 @@ export class ReadCache {
     this.#blocks.limit(bytesMax, ZERO_LSN)
   }
 
-  /** Reads pending blocks. */
+  /** @see BlockCache.preload */
+  preload(read: () => Promise<void>): Promise<void> {
+    return this.#blocks.preload(read)
+  }
+
+  /** @param count the number of blocks that were requested together */
+  #arrive(block: BlockNumber, bytes: Uint8Array, count: number): void {
+    const waiters = this.#pending.get(block) ?? []
+    this.#pending.delete(block)
+    // With these LSNs the block counts as durable, so it can be evicted at any time.
+    if (count < SCAN_BLOCKS_MIN) this.#blocks.put(block, bytes, ZERO_LSN, ZERO_LSN)
+    else this.#blocks.putSequential(block, bytes, ZERO_LSN, ZERO_LSN)
+    for (const { take } of waiters) take(bytes)
+  }
+
+  /** Reads a pending block. @returns false if the disk does not have it */
+  #loadFromDisk(block: BlockNumber, count: number): boolean {
+    const { disk } = this.#blocks
+    if (!disk?.has(block)) return false
+    disk.read(block, (found) => (found === undefined ? this.#fetch(block, 1) : this.#arrive(block, found.bytes, count)))
+    return true
+  }
+
+  /** Reads pending blocks from storage. */
   #fetch(first: BlockNumber, count: number): void {
     let done = 0
     const arrive: TakeBlock = (bytes, index) => {
-      const block = blockNumber(first + index)
-      const waiters = this.#pending.get(block) ?? []
-      this.#pending.delete(block)
-      // With these LSNs the block counts as durable, so it can be evicted at any time.
-      if (count < SCAN_BLOCKS_MIN) this.#blocks.put(block, bytes, ZERO_LSN, ZERO_LSN)
-      else this.#blocks.putSequential(block, bytes, ZERO_LSN, ZERO_LSN)
       done = index + 1
-      for (const { take } of waiters) take(bytes)
+      this.#arrive(blockNumber(first + index), bytes, count)
     }
     this.#read(first, count, arrive).catch((error: unknown) => {
       if (count === 1) {

@@ -26,10 +26,11 @@ import { findDatabase } from '../files/history-files.ts'
 import { localClock } from '../files/local-clock.ts'
 import { FILES_LEFT_FORMAT, type FilesLeft } from '../files/volume-files.ts'
 import type { RebuildWhen } from '../messages/server-report.ts'
+import { LocalCacheFile } from './cache-file.ts'
 import { EngineFiles } from './engine-files.ts'
 import { overlayLevel, overlayLimit } from './overlay-limit.ts'
 import type { OverlayFiles } from './promotion/carry-over.ts'
-import { readAhead } from './read-ahead.ts'
+import { readAhead, readAheadBytesMax } from './read-ahead.ts'
 import { type ReadBlocks, ReadCache } from './read-cache.ts'
 import { readerDevice } from './reader-device.ts'
 import type { ServedFiles, ServedVolume } from './served-files.ts'
@@ -169,6 +170,7 @@ interface Parts {
   readonly store: OverlayStore
   readonly reads: RetriedReads
   readonly cache: ReadCache
+  readonly cacheFile: LocalCacheFile
 }
 
 class ReaderFiles implements ServedFiles {
@@ -238,9 +240,13 @@ class ReaderFiles implements ServedFiles {
     return readerLease(served.fleet.dependencies, served.volume, view.readPoint, holder, terms)
   }
 
+  get readAheadBytes(): number {
+    return readAheadBytesMax(this.#parts.served.cacheBytes * CACHE_SHARE, this.#parts.cacheFile)
+  }
+
   readAhead(): void {
-    const { served, system } = this.#parts
-    readAhead(served.rules, system, served.cacheBytes * CACHE_SHARE)
+    const { served, system, cache } = this.#parts
+    readAhead(served, { stored: system, shown: this.files, cache, bytesMax: this.readAheadBytes })
   }
 
   limitCache(bytesMax: number): void {
@@ -252,7 +258,7 @@ class ReaderFiles implements ServedFiles {
   /** Does not wait for a registry that is away: the lease expires by itself. */
   async close(): Promise<void> {
     this.#budget.stop()
-    await isAnsweredSoon(this.#parts.view.close(), pause)
+    await Promise.all([isAnsweredSoon(this.#parts.view.close(), pause), this.#parts.cacheFile.close()])
   }
 
   /** Does not close the view: its lease must last until the next file server has its own. */
@@ -283,12 +289,13 @@ async function attach(view: ReaderView, served: ServedVolume): Promise<ReaderFil
       return reads.retry(read, () => view.state === 'open')
     })
   }
-  const cache = new ReadCache(blockBytes, cacheBytes * CACHE_SHARE, readBlocks, scanBytesMax)
+  const cacheFile = new LocalCacheFile(served)
+  const cache = new ReadCache(blockBytes, cacheBytes * CACHE_SHARE, readBlocks, scanBytesMax, cacheFile)
   const system = await FileSystem.attach(readerDevice(view, store, cache), {
     now: localClock,
     stillOpen: left?.openOrphans ?? [],
   })
-  return new ReaderFiles({ served, view, system, store, reads, cache })
+  return new ReaderFiles({ served, view, system, store, reads, cache, cacheFile })
 }
 
 /** @throws VolumeError as `openView` does; FsError when the files cannot be read */

@@ -27,6 +27,8 @@ export interface ServedFiles {
   readonly opening?: LeaseRenewal['opening']
   /** @throws VolumeError */
   createLease(holder: LeaseHolder, terms: LeaseTerms): Promise<StorageLease>
+  /** How much of the caches `readAhead` may fill. */
+  readonly readAheadBytes: number
   /** Starts to read, in the background, what a recovery of the engine will need. */
   readAhead(): void
   /** Changes the size of the block cache. A reader uses a part of `bytesMax`. */

@@ -12,8 +12,9 @@ import type { VolumeWriter } from '../../volume/writing/writer.ts'
 import { previousEpoch, writerLease } from '../../volume/writing/writer-lease.ts'
 import { attachFiles, openVolume } from '../files/volume-files.ts'
 import { PageWorkers } from '../page-workers/page-workers.ts'
+import { LocalCacheFile } from './cache-file.ts'
 import { EngineFiles } from './engine-files.ts'
-import { readAhead } from './read-ahead.ts'
+import { readAhead, readAheadBytesMax } from './read-ahead.ts'
 import type { ServedFiles, ServedVolume } from './served-files.ts'
 import { UsedBytes } from './used-bytes.ts'
 import { VolumeSpaceWatch } from './volume-space.ts'
@@ -34,7 +35,9 @@ export async function openWriter(served: ServedVolume, show = (files: FileOperat
   const { rules, fleet, volume, cacheBytes, scanBytesMax, scratch, left, isWanted, onFenced, onError } = served
   const plan = planPageWorkers()
   const workers = plan.count === 0 ? undefined : new PageWorkers({ engine: served.engine, plan, onError })
-  const writer = await openVolume(fleet, volume, { cacheBytes, scanBytesMax, precompressed: workers }, isWanted)
+  const cacheFile = new LocalCacheFile(served)
+  const options = { cacheBytes, scanBytesMax, cacheFile, precompressed: workers }
+  const writer = await openVolume(fleet, volume, options, isWanted)
   const opening = { epoch: writer.volume.epoch, previousEpoch: previousEpoch(writer), endedAtMs: bootTimeMs() }
   writer.onFenced(onFenced)
   const restoring = await untilAnswered(() => resumeRestore(fleet, writer), pause, isWanted)
@@ -43,6 +46,7 @@ export async function openWriter(served: ServedVolume, show = (files: FileOperat
   void restoring?.run(onError)
   const files = new EngineFiles(show(attached.files), rules, workers)
   const usedBytes = new UsedBytes(() => attached.usedBytes())
+  const readAheadBytes = () => readAheadBytesMax(cacheBytes, cacheFile)
   const watched = {
     client: fleet.dependencies.client,
     groups: () => [...writer.replication.groups.values()].map(({ config }) => config),
@@ -64,13 +68,19 @@ export async function openWriter(served: ServedVolume, show = (files: FileOperat
     rebuildWhen: 'at-once',
     opening,
     createLease: (holder, terms) => writerLease(fleet.dependencies, writer, holder, terms),
-    readAhead: () => readAhead(rules, attached.files, cacheBytes),
+    get readAheadBytes() {
+      return readAheadBytes()
+    },
+    readAhead() {
+      readAhead(served, { stored: attached.files, shown: files, cache: writer, bytesMax: readAheadBytes() })
+    },
     limitCache: (bytesMax) => writer.limitCache(bytesMax),
     sync: () => device.sync(),
     close: async () => {
       restoring?.stop()
       space.stop()
       workers?.stop()
+      await cacheFile.close()
     },
     leave: () => {
       restoring?.stop()

@@ -69,6 +69,7 @@ describe('the report of an instance', () => {
         overlayBytes: 16_384,
         awaitsCheckpoint: false,
         isShortOfSpace: false,
+        readAheadBytes: 0,
         rebuild: 'there is no room',
         rebuildWhen: 'in-turn',
         oldestWal: null,

@@ -37,11 +37,6 @@ const SUPERVISOR_MIB = 112
 /** A larger cache saves reads of recently written blocks (vacuum, index builds), and allows more deltas instead of full images. */
 const cacheMib = (memoryMib: number): number => Math.max(memoryMib - SERVER_REST_MIB, CACHE_MIB_MIN)
 
-/** The share of the cache that is filled ahead of a recovery; the rest is for the engine's other reads and writes. */
-export const READ_AHEAD_SHARE = 0.9
-
-export const readAheadBytesMax = (serverMemoryMib: number): number => cacheMib(serverMemoryMib) * MIB * READ_AHEAD_SHARE
-
 /** The cache's share of the engine's memory. It only holds pages that are written, or read one by one. */
 const CACHE_SHARE = 1 / 8
 /** Each cached block is an object in the file server's heap. A million of them keep garbage collections short. */

@@ -41,6 +41,8 @@ export interface FileServerReport {
   readonly awaitsCheckpoint: boolean
   /** Whether tables cannot grow, because the storage nodes have too little space. */
   readonly isShortOfSpace: boolean
+  /** `ServedFiles.readAheadBytes` */
+  readonly readAheadBytes: number
 }
 
 export const INITIAL_REPORT: FileServerReport = {
@@ -55,6 +57,7 @@ export const INITIAL_REPORT: FileServerReport = {
   pageCache: null,
   awaitsCheckpoint: false,
   isShortOfSpace: false,
+  readAheadBytes: 0,
 }
 
 /** The steps of a promotion in place that the file server takes, one after the other. */

@@ -51,7 +51,7 @@ export const syncFileSystem = (folder: string): Promise<unknown> => run('sync', 
 const SCRATCH_FILE = 'blocks'
 /** Contains the files in `temporaryFolder`. */
 const TEMPORARY_FILE = 'temporary'
-const scratchFolder = (folder: string): string => join(folder, 'scratch')
+export const scratchFolder = (folder: string): string => join(folder, 'scratch')
 
 /** The scratch file's share of the free disk space: the engine's temporary files, and the overlay of a reader. */
 const SCRATCH_SHARE = 0.5

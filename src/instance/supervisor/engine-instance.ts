@@ -12,7 +12,6 @@ import type { EngineKind } from '../../engine/interface/engine.ts'
 import { DEFAULT_NODE_OPTIONS } from '../../storage/context/node-options.ts'
 import { hostSize, minimumAcu } from '../capacity/capacity-bounds.ts'
 import type { InstanceCommand } from '../messages/instance-command.ts'
-import { readAheadBytesMax } from '../messages/server-command.ts'
 import { accountOf, type InstanceSettingsFile } from '../messages/settings-file.ts'
 import { ACU_BYTES } from '../resources/capacity-units.ts'
 import { DATA_FOLDER, dataDirectoryOf, logFolder, runFolder, temporaryFolder } from '../resources/instance-folder.ts'
@@ -40,7 +39,6 @@ export function engineInstance(settings: InstanceSettingsFile): EngineInstance {
     cgroup: settings.cgroup,
     memoryBytes: memoryMib * MIB,
     ...(settings.capacity && { minMemoryBytes: minimumAcu(settings.capacity, hostSize()) * ACU_BYTES }),
-    readAheadBytesMax: readAheadBytesMax(settings.serverMemoryMib),
     tearsPages: dataFolder !== undefined,
     reservedDiskBytes: DEFAULT_NODE_OPTIONS.growthReserveBytes,
     address: { host: address, port },

@@ -373,8 +373,8 @@ export class Instance {
       // A file server of an earlier version may omit fields.
       this.#files = { ...INITIAL_REPORT, ...message.report, pageCache: message.report.pageCache ?? pageCache }
       this.#engine?.setOldestLog?.(this.#files.oldestWal, this.#files.logCopies)
-      const { figures, isShortOfSpace } = this.#files
-      this.#engine?.setVolumeSpace?.({ bytesUsed: figures?.bytesUsed ?? null, isShort: isShortOfSpace })
+      const { figures, isShortOfSpace, readAheadBytes } = this.#files
+      this.#engine?.setVolumeSpace?.({ bytesUsed: figures?.bytesUsed ?? null, isShort: isShortOfSpace, readAheadBytes })
       this.#updateLease()
       if (this.#files.storage !== storage || this.#files.rebuild !== rebuild) this.#sendReport()
     }

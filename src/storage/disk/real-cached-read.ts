@@ -2,7 +2,11 @@
 import { addressOf, EAGAIN, errno, libc, NativeBytes } from '../../system/libc.ts'
 
 const RWF_NOWAIT = 8
+const POSIX_FADV_RANDOM = 1
 const POSIX_FADV_WILLNEED = 3
+
+/** Turns the kernel's read-ahead off. */
+export const expectRandomReads = (fd: number): void => void libc.posix_fadvise(fd, 0n, 0n, POSIX_FADV_RANDOM)
 
 /** A `struct iovec`: address and length. */
 const vector = new NativeBytes(16)

@@ -10,15 +10,11 @@
  * - **Sequential blocks use a part** of the cache, if the program's kernel keeps them as well: each block of a scan or a long
  *   write replaces the oldest one that was not used otherwise. Filling memory for the first time costs more than the rest of a
  *   read or write (27 to 36 us for a block of 8 KiB on a virtual machine).
+ * - **Evicted blocks go to the local disk** (`disk-cache.ts`), except for sequential ones that leave their part.
  * - **Blocks in slabs**, so that the garbage collector sees a few hundred objects instead of a million.
  */
 import { type BlockNumber, type Lsn, ZERO_LSN } from '../../protocol/lsn.ts'
-
-export interface CachedBlock {
-  readonly bytes: Uint8Array
-  /** The LSN of this version. */
-  readonly lsn: Lsn
-}
+import { type CachedBlock, type CacheFile, DiskCache } from './disk-cache.ts'
 
 interface Slot {
   readonly bytes: Uint8Array
@@ -42,6 +38,7 @@ interface SequentialBlock {
 const EVICTION_LOOKS_MAX = 64
 
 export class BlockCache {
+  readonly disk: DiskCache | undefined
   readonly #blockBytes: number
   readonly #slabBlocks: number
   #blocksMax: number
@@ -52,6 +49,7 @@ export class BlockCache {
   /** The last sequential blocks, a ring. */
   readonly #sequential: SequentialBlock[] = []
   #sequentialAt = 0
+  #preloads = 0
   /** State of the random numbers for eviction. The start is fixed, so that runs can be reproduced. */
   #seed = 1
 
@@ -59,7 +57,8 @@ export class BlockCache {
    * @param bytesMax the size, which is exceeded only by blocks that are not durable
    * @param scanBytesMax the part that sequential blocks use
    */
-  constructor(blockBytes: number, bytesMax: number, scanBytesMax = Number.POSITIVE_INFINITY) {
+  constructor(blockBytes: number, bytesMax: number, scanBytesMax = Number.POSITIVE_INFINITY, file?: CacheFile) {
+    this.disk = file && new DiskCache(file, blockBytes)
     this.#sequentialMax = Math.max(1, Math.floor(scanBytesMax / blockBytes))
     this.#blockBytes = blockBytes
     this.#blocksMax = Math.max(1, Math.floor(bytesMax / blockBytes))
@@ -79,7 +78,7 @@ export class BlockCache {
   #freeSlab(vdl: Lsn): boolean {
     const slab = this.#slots.slice(-this.#slabBlocks)
     if (slab.some(({ block, lsn }) => block !== undefined && lsn > vdl)) return false
-    for (const { block } of slab) if (block !== undefined) this.#blocks.delete(block)
+    for (const slot of slab) this.#moveToDisk(slot)
     this.#slots.length -= slab.length
     return true
   }
@@ -99,16 +98,23 @@ export class BlockCache {
     return this.#blocks.get(block)
   }
 
+  /** Runs long reads whose blocks will be needed again, unlike those of a scan. */
+  async preload(read: () => Promise<void>): Promise<void> {
+    this.#preloads++
+    await read().finally(() => this.#preloads--)
+  }
+
   /** Stores a block that was read or written with many others, and will probably not be needed again. */
   putSequential(block: BlockNumber, bytes: Uint8Array, lsn: Lsn, vdl: Lsn): void {
-    if (this.#sequentialMax < this.#blocksMax) {
+    const isLimited = this.#sequentialMax < this.#blocksMax && this.#preloads === 0
+    if (isLimited) {
       const oldest = this.#sequential[this.#sequentialAt]
       const slot = oldest && this.#blocks.get(oldest.block)
       const isUnchanged = slot !== undefined && slot === oldest?.slot && slot.lsn === oldest.lsn
       if (isUnchanged && !slot.used && slot.lsn <= vdl) this.#drop(slot)
     }
     this.put(block, bytes, lsn, vdl)
-    if (this.#sequentialMax >= this.#blocksMax) return
+    if (!isLimited) return
     const slot = this.#blocks.get(block) as Slot
     slot.used = false
     this.#sequential[this.#sequentialAt] = { block, slot, lsn }
@@ -117,6 +123,7 @@ export class BlockCache {
 
   /** Caches a copy of `bytes`. Blocks that are durable, at or below `vdl`, may be evicted for it. */
   put(block: BlockNumber, bytes: Uint8Array, lsn: Lsn, vdl: Lsn): void {
+    this.disk?.supersede(block, lsn)
     let slot = this.#blocks.get(block)
     if (slot !== undefined) slot.used = true
     else {
@@ -133,11 +140,17 @@ export class BlockCache {
 
   /** Removes trimmed blocks. The caller keeps track of them until the trim is durable (`trimmed-ranges.ts`). */
   dropRange(first: number, end: number): void {
+    this.disk?.dropRange(first, end)
     if (end - first < this.#blocks.size) {
       for (let block = first; block < end; block++) this.#drop(this.#blocks.get(block as BlockNumber))
     } else {
       for (const [block, slot] of this.#blocks) if (block >= first && block < end) this.#drop(slot)
     }
+  }
+
+  #moveToDisk(slot: Slot): void {
+    if (slot.block !== undefined) this.disk?.put(slot.block, slot)
+    this.#drop(slot)
   }
 
   #drop(slot: Slot | undefined): void {
@@ -151,7 +164,7 @@ export class BlockCache {
   #evict(vdl: Lsn): void {
     for (let looks = 0; looks < EVICTION_LOOKS_MAX && this.#blocks.size >= this.#blocksMax; looks++) {
       const slot = this.#slots[this.#randomSlot()] as Slot
-      if (slot.lsn <= vdl && !slot.used) this.#drop(slot)
+      if (slot.lsn <= vdl && !slot.used) this.#moveToDisk(slot)
       else slot.used = false
     }
   }

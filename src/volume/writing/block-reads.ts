@@ -88,6 +88,7 @@ export class BlockReads {
     this.#zeros = new Uint8Array(volume.blockBytes)
     this.#pending = new PendingReads({
       blockBytes: volume.blockBytes,
+      disk: cache.disk,
       request: (first, count, done) => this.#request(first, count, done),
       cache: (block, content, count) => {
         if (!isOpen()) return

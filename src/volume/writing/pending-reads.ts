@@ -5,6 +5,7 @@
 import { VolumeError } from '../../protocol/errors.ts'
 import { type BlockNumber, blockNumber, type Lsn } from '../../protocol/lsn.ts'
 import type { BlockRun } from '../../protocol/pages.ts'
+import type { DiskCache } from './disk-cache.ts'
 
 /** A version of a block. Empty `bytes` mean a block of zeros. */
 export interface BlockContent {
@@ -20,6 +21,8 @@ export type ReadListener = (block: BlockNumber, outcome: ReadOutcome) => void
 
 export interface PendingReadsOptions {
   readonly blockBytes: number
+  /** Replaces the request for blocks that it has. */
+  readonly disk?: DiskCache | undefined
   /** Reads neighbouring blocks from a storage node, and calls back once, with at least the first one or an error. */
   readonly request: (first: BlockNumber, count: number, done: (outcome: BlockRun | VolumeError) => void) => void
   /** Gets each block that has not changed during the request. @param count the number of blocks in the request */
@@ -50,10 +53,15 @@ export class PendingReads {
       if (present === undefined) {
         const pending: PendingRead = { block, isStale: false, listeners: listener === undefined ? [] : [listener] }
         this.#pending.set(block, pending)
-        run.push(pending)
-        continue
-      }
-      if (listener !== undefined) present.listeners.push(listener)
+        if (!this.#options.disk?.has(block)) {
+          run.push(pending)
+          continue
+        }
+        this.#options.disk.read(block, (found) => {
+          if (found === undefined) this.#requestAgain([pending], 1)
+          else this.#end(pending, { version: found.lsn, bytes: found.bytes }, count)
+        })
+      } else if (listener !== undefined) present.listeners.push(listener)
       this.#request(run)
       run = []
     }

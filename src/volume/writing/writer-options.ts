@@ -1,6 +1,7 @@
 /** Settings of a volume's writer. */
 import { COMPRESS_BYTES_MIN } from '../../protocol/compression.ts'
 import { FIRST_RECORD_FORMAT } from '../../protocol/record.ts'
+import type { CacheFile } from './disk-cache.ts'
 import type { Precompressed } from './mini-transaction.ts'
 
 export interface WriterOptions {
@@ -8,6 +9,8 @@ export interface WriterOptions {
   readonly cacheBytes: number
   /** The part of the cache that blocks of scans and of long writes use. Set it if they are cached elsewhere, too. */
   readonly scanBytesMax: number
+  /** Holds the cache's second tier. */
+  readonly cacheFile?: CacheFile | undefined
   /** Writes wait while more log than this is not durable. */
   readonly unackedBytesMax: number
   /** A frame of this size is sent at once. */

@@ -95,7 +95,7 @@ export class VolumeWriter implements AckListener {
     this.#position = opened.start
     this.#last = opened.vdl
     this.#inherited = new Set(opened.inherited)
-    this.#cache = new BlockCache(opened.state.blockBytes, options.cacheBytes, options.scanBytesMax)
+    this.#cache = new BlockCache(opened.state.blockBytes, options.cacheBytes, options.scanBytesMax, options.cacheFile)
     this.#durability = new Durability(
       opened.vdl,
       new Map([...opened.groups].map(([group, { point }]) => [group, point])),
@@ -164,6 +164,11 @@ export class VolumeWriter implements AckListener {
   /** Changes the size of the block cache. */
   limitCache(bytesMax: number): void {
     this.#cache.limit(bytesMax, this.#durability.vdl)
+  }
+
+  /** @see BlockCache.preload */
+  preload(read: () => Promise<void>): Promise<void> {
+    return this.#cache.preload(read)
   }
 
   /** `listener` is called once, when another writer has opened the volume. */

@@ -20,7 +20,7 @@ it('the checkpoint distance grows until it uses the recovery time budget, and ne
   fc.assert(
     fc.property(load, ({ recordBytes, tablePages, prefetchedPagesMax, fitsBuffers }) => {
       const limits = { prefetchedPagesMax, pagesMax: fitsBuffers ? tablePages : Number.POSITIVE_INFINITY }
-      const msFor = (bytes: number) => replayMs(intervalOf(bytes, recordBytes, tablePages), prefetchedPagesMax)
+      const msFor = (bytes: number) => replayMs(intervalOf(bytes, recordBytes, tablePages), limits)
       let distance = DISTANCE_BYTES_MIN
       for (let checkpoints = 0; checkpoints < 12; checkpoints++) {
         distance = nextDistance(distance, intervalOf(distance, recordBytes, tablePages), limits)

@@ -10,30 +10,22 @@ export const DISTANCE_BYTES_MIN = 4 * MIB
 export const DISTANCE_BYTES_MAX = 128 * MIB
 
 /** The part of a restart's 25 s that is left for the replay. */
-export const REPLAY_MS_MAX = 18_000
+export const REPLAY_MS_MAX = 20_000
 
 /**
- * The time that a recovery needs at the worst moment, for what one checkpoint interval has written. Measured on two cores with
- * `npm run bench -- sustained --recovery`.
+ * The time that a recovery needs at the worst moment, for what one checkpoint interval has written. These are estimates from
+ * recoveries on two slow cores (`npm run bench -- sustained --recovery`). Each page is read in one of three ways, and replayed.
  */
-const REPLAY_MS = { walMib: 100, prefetchedPage: 0.16, otherPage: 0.5 }
+const REPLAY_MS = { walMib: 80, page: 0.05 }
+const READ_MS = { withNeighbours: 0.08, ahead: 0.25, onDemand: 0.45 }
 
 /** A short interval says little about a much longer one. */
-const GROWTH_MAX = 4
+const GROWTH_MAX = 8
 
 /** The writes from the end of one checkpoint to the end of the next. */
 export interface CheckpointInterval {
   readonly walBytes: number
   readonly pages: number
-}
-
-export function replayMs({ walBytes, pages }: CheckpointInterval, prefetchedPagesMax: number): number {
-  const prefetched = Math.min(pages, prefetchedPagesMax)
-  return (
-    (walBytes / MIB) * REPLAY_MS.walMib +
-    prefetched * REPLAY_MS.prefetchedPage +
-    (pages - prefetched) * REPLAY_MS.otherPage
-  )
 }
 
 export interface PageLimits {
@@ -43,12 +35,18 @@ export interface PageLimits {
   readonly pagesMax: number
 }
 
+export function replayMs(interval: CheckpointInterval, { prefetchedPagesMax, pagesMax }: PageLimits): number {
+  const pages = Math.min(interval.pages, pagesMax)
+  const prefetched = Math.min(pages, prefetchedPagesMax)
+  const singlyMs = prefetched * READ_MS.ahead + (pages - prefetched) * READ_MS.onDemand
+  const readMs = pagesMax <= prefetchedPagesMax ? Math.min(singlyMs, pagesMax * READ_MS.withNeighbours) : singlyMs
+  return (interval.walBytes / MIB) * REPLAY_MS.walMib + pages * REPLAY_MS.page + readMs
+}
+
 /** Returns the distance after an interval. It assumes that pages grow in proportion to the WAL, which is their upper bound. */
 export function nextDistance(distanceBytes: number, last: CheckpointInterval, limits: PageLimits): number {
-  const pagesFor = (walBytes: number): number =>
-    Math.min((last.pages * walBytes) / Math.max(last.walBytes, 1), limits.pagesMax)
-  const fits = (walBytes: number): boolean =>
-    replayMs({ walBytes, pages: pagesFor(walBytes) }, limits.prefetchedPagesMax) <= REPLAY_MS_MAX
+  const pagesFor = (walBytes: number): number => (last.pages * walBytes) / Math.max(last.walBytes, 1)
+  const fits = (walBytes: number): boolean => replayMs({ walBytes, pages: pagesFor(walBytes) }, limits) <= REPLAY_MS_MAX
   const steps = Math.floor(Math.min(GROWTH_MAX * last.walBytes, DISTANCE_BYTES_MAX) / DISTANCE_BYTES_MIN)
   let next = Math.max(1, steps) * DISTANCE_BYTES_MIN
   while (next > DISTANCE_BYTES_MIN && !fits(next)) next -= DISTANCE_BYTES_MIN

@@ -159,8 +159,12 @@ const storage = (options: SettingsOptions): Setting[] => [
   },
   { name: 'min_wal_size', value: '80MB', reason: 'WAL files are not recycled, so none have to be kept' },
   ...checkpoints(options),
-  { name: 'checkpoint_flush_after', value: '0', reason: 'early write-back would only make requests smaller' },
-  { name: 'bgwriter_flush_after', value: '0', reason: 'as above' },
+  {
+    name: 'checkpoint_flush_after',
+    value: '256kB',
+    reason: 'commits and reads wait behind written-back pages, which the kernel would send in bursts of many megabytes',
+  },
+  { name: 'bgwriter_flush_after', value: '256kB', reason: 'as above' },
   {
     name: 'backend_flush_after',
     value: '1MB',

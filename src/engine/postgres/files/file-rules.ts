@@ -45,6 +45,7 @@ export const POSTGRES_FILES: FileRules = {
   isDatabase: (names) => names.includes(VERSION_FILE) && !names.includes(UNFINISHED),
   mayGrow: mayTablesGrow,
   readAheadOfRecovery,
+  awaitsReadAhead: true,
   copiedLog: { folder: WAL_COPIES, open: (folder) => new WalCopier(folder) },
   promotion: { plan: planPromotion, isLog: isWalFile, recoveringBytes },
 }

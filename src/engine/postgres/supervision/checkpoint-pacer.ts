@@ -1,8 +1,8 @@
 /** Adapts the checkpoint distance of a writer to its load (`checkpoint-distance.ts`), and requests a checkpoint when the load ends. */
 
 import { SerialQueue } from '../../../system/time/serial-queue.ts'
-import type { EngineReport } from '../../interface/database-engine.ts'
-import { repeat } from '../../supervision/repeat.ts'
+import type { EngineReport, VolumeSpace } from '../../interface/database-engine.ts'
+import { pauseUnlessAborted, repeatCheck } from '../../supervision/repeat.ts'
 import { DISTANCE_BYTES_MIN, nextDistance, type PageLimits } from '../defaults/checkpoint-distance.ts'
 import { PAGE_BYTES } from '../files/file-rules.ts'
 import { parseWalLsn } from '../files/wal-position.ts'
@@ -11,16 +11,16 @@ import type { WriteSample } from './write-sample.ts'
 const SAMPLE_MS = 2000
 /** The writer counts as idle with less WAL between two samples. */
 const IDLE_BYTES_MAX = 16 << 10
-/** The next load may be of another kind, so after this time it starts with the shortest distance. */
+/** The next load may be of another kind, so after this time of light load it starts with the shortest distance. */
 const FORGET_MS = 60_000
+/** A light load does not reach the shortest distance in that time. */
+const LIGHT_BYTES_MAX = (DISTANCE_BYTES_MIN * SAMPLE_MS) / FORGET_MS
 
 /** WAL that changes this many times more pages than that of the last interval is another kind of load, as after a bulk load. */
 const SCATTER_FACTOR = 3
 
 export interface PacedWriter {
-  readonly readAheadBytesMax: number
-  /** Returns the size of all files; null if it is unknown. */
-  bytesUsed(): number | null
+  space(): VolumeSpace
   /** Returns the end of the WAL as last seen, without a query. */
   walLsn(): string | null
   /** Whether only restarts, clones and backtracks would replay WAL. A failover that has to replay it has no time to spare. */
@@ -29,6 +29,7 @@ export interface PacedWriter {
   checkpoint(): Promise<void>
   /** Applies `distanceBytes`. */
   reconfigure(): Promise<void>
+  onError(error: unknown): void
 }
 
 export class CheckpointPacer {
@@ -42,11 +43,17 @@ export class CheckpointPacer {
   /** The values of `pagesPerByte` since then, and their lower quartile in the interval before. */
   readonly #densities: number[] = []
   #usualDensity = 0
-  #idleMs = 0
+  #lightMs = 0
 
   constructor(writer: PacedWriter) {
     this.#writer = writer
-    void repeat(this.#end.signal, SAMPLE_MS, () => this.#step())
+    const { signal } = this.#end
+    void repeatCheck(
+      signal,
+      () => pauseUnlessAborted(SAMPLE_MS, signal),
+      () => this.#step(),
+      writer.onError,
+    )
   }
 
   get distanceBytes(): number {
@@ -86,14 +93,17 @@ export class CheckpointPacer {
       if (!writer.allowsLongReplay(false)) await this.#apply(DISTANCE_BYTES_MIN)
       throw error
     })
-    this.#idleMs = sample.end - (this.#last?.end ?? 0) < IDLE_BYTES_MAX ? this.#idleMs + SAMPLE_MS : 0
+    const newBytes = sample.end - (this.#last?.end ?? 0)
+    const isIdle = newBytes < IDLE_BYTES_MAX
+    this.#lightMs = newBytes < LIGHT_BYTES_MAX ? this.#lightMs + SAMPLE_MS : 0
+    if (sample.pagesPerByte !== undefined && !isIdle) this.#densities.push(sample.pagesPerByte)
     this.#last = sample
     const hasLongReplay = this.longReplay !== undefined
     const adapted = this.#adapt(sample)
-    const isAllowed = writer.allowsLongReplay(sample.needsRestart) && this.#idleMs < FORGET_MS
+    const isAllowed = writer.allowsLongReplay(sample.needsRestart) && this.#lightMs < FORGET_MS
     await this.#apply(isAllowed ? adapted : DISTANCE_BYTES_MIN)
     // PostgreSQL would wait for the next WAL file, or for `checkpoint_timeout`.
-    if (hasLongReplay && (this.#idleMs > 0 || !isAllowed)) await this.checkpoint()
+    if (hasLongReplay && (isIdle || !isAllowed)) await this.checkpoint()
   }
 
   async #apply(distanceBytes: number): Promise<void> {
@@ -109,7 +119,6 @@ export class CheckpointPacer {
 
   #adapt(sample: WriteSample): number {
     const start = this.#intervalStart
-    if (sample.pagesPerByte !== undefined && this.#idleMs === 0) this.#densities.push(sample.pagesPerByte)
     if (start?.redo === sample.redo) return this.#withinInterval(sample)
     this.#intervalStart = sample
     const densities = this.#densities.splice(0)
@@ -130,10 +139,11 @@ export class CheckpointPacer {
 
   /** @param pagesMin the pages that are known to exist, as the size of the files may be some seconds old */
   #limits({ walBytes, bufferBytes }: WriteSample, pagesMin: number): PageLimits {
-    const dataBytes = Math.max((this.#writer.bytesUsed() ?? Number.POSITIVE_INFINITY) - walBytes, pagesMin * PAGE_BYTES)
+    const { bytesUsed, readAheadBytes } = this.#writer.space()
+    const dataBytes = Math.max((bytesUsed ?? Number.POSITIVE_INFINITY) - walBytes, pagesMin * PAGE_BYTES)
     return {
       pagesMax: dataBytes <= bufferBytes ? dataBytes / PAGE_BYTES : Number.POSITIVE_INFINITY,
-      prefetchedPagesMax: this.#writer.readAheadBytesMax / PAGE_BYTES,
+      prefetchedPagesMax: readAheadBytes / PAGE_BYTES,
     }
   }
 }
