@@ -81,7 +81,7 @@ export class StorageNode implements NodePort {
     this.changes = changes
     this.#log = log
     this.#appends = appends
-    this.#reads = new Reads(node, table, dependencies.layerCache, () => work.noteForeground())
+    this.#reads = new Reads(node, table, dependencies.layerCache, () => work.noteLongRead())
     this.locks = new VolumeLocks(node, dependencies, { table, log, changes })
     this.#calls = new NodeCalls(node, { table, log, space, work, repairs, changes, locks: this.locks })
     this.#recycling = new LogRecycling(node, log, this.#floor, { table, space, work, repairs, locks: this.locks })

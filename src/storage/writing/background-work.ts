@@ -40,6 +40,8 @@ const COALESCE_PER_SLICE = 32
 const BURST_BYTES_PER_MS = 6000
 /** Appends count as arriving for this long after the last one. They pause during a failover, whose recovery needs the processors. */
 const APPENDING_MS = 3000
+/** A recovery first reads all its pages, and then replays for about this long without any request. */
+const REPLAYING_MS = 10_000
 /** Appends are refused when memtables take this many times `memoryBytesMax`. */
 const REFUSE_FACTOR = 2
 /** A failed job is retried after this time. */
@@ -85,7 +87,7 @@ export class BackgroundWork {
   readonly #pace = new CompactionPace()
   /** The highest lag of a segment's compaction. It sets the pace, as that segment waits for the running job. */
   #lag = 0
-  #foregroundAtMs = Number.NEGATIVE_INFINITY
+  #pacedToMs = Number.NEGATIVE_INFINITY
   #bytesPerMs = RATE_FIRST
   #memoryBytes = 0
   #applyDelayMs = 0
@@ -173,9 +175,14 @@ export class BackgroundWork {
     this.#countedBytes.set(segment, bytes)
   }
 
-  /** Call it when appends were logged, or a recovery or a scan has read blocks. */
+  /** Call it when appends were logged. */
   noteForeground(): void {
-    this.#foregroundAtMs = this.#node.now()
+    this.#pacedToMs = Math.max(this.#pacedToMs, this.#node.now() + APPENDING_MS)
+  }
+
+  /** Call it when a recovery or a scan has read blocks. */
+  noteLongRead(): void {
+    this.#pacedToMs = this.#node.now() + REPLAYING_MS
   }
 
   forget(segment: Segment): void {
@@ -315,7 +322,7 @@ export class BackgroundWork {
   /** @returns false if the job has to pause */
   #compactionSlice({ segment, steps }: Job): boolean {
     const startMs = this.#node.now()
-    const isPaced = startMs - this.#foregroundAtMs < APPENDING_MS && !isScarce(this.#space.level)
+    const isPaced = startMs < this.#pacedToMs && !isScarce(this.#space.level)
     if (isPaced && !this.#pace.allows(startMs, this.#lag)) return false
     try {
       if (steps.next().done) this.#compactionJob = undefined
