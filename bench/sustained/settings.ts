@@ -8,8 +8,8 @@ import type { Sysbench } from '../sysbench/program.ts'
 const ENGINES = ['postgres', 'mysql'] as const
 export type EngineName = (typeof ENGINES)[number]
 
-/** `reader` and `backup` are `volume` with a reader, and with continuous backup to a directory. */
-const SIDES = ['standbys', 'ext4', 'volume', 'reader', 'backup'] as const
+/** The last three are `volume` with a reader, with a reader after a failover, and with continuous backup to a directory. */
+const SIDES = ['standbys', 'ext4', 'volume', 'reader', 'promoted', 'backup'] as const
 export type SideName = (typeof SIDES)[number]
 
 interface LoadSettings {

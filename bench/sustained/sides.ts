@@ -41,7 +41,8 @@ async function onLocalDisk(name: SideName, folder: string, setup: Setup, stack: 
 }
 
 async function inRegion(name: SideName, folder: string, { engine, memoryMib }: Setup, stack: AsyncDisposableStack) {
-  const options = ['--engine', engine, '--memory-mib', `${memoryMib}`, '--readers', name === 'reader' ? '1' : '0']
+  const readers = name === 'reader' || name === 'promoted' ? '1' : '0'
+  const options = ['--engine', engine, '--memory-mib', `${memoryMib}`, '--readers', readers]
   const home = stack.use(await RegionHome.make([...options, '--copies', '6'], folder))
   const store = join(folder, 'store')
   if (name === 'backup') {
@@ -49,6 +50,7 @@ async function inRegion(name: SideName, folder: string, { engine, memoryMib }: S
     home.environment.BOREALIS_BACKUP_STORE = store
   }
   await home.up()
+  if (name === 'promoted') await home.succeeds('failover', 'demo')
   if (name === 'backup') await untilStored(home)
   return { home, server: serverOf(home, engine, await home.writer()), ...(name === 'backup' && { store }) }
 }

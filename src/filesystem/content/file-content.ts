@@ -98,6 +98,8 @@ export class FileContent {
     if (end - first > EARLY_LOAD_BLOCKS_MAX)
       return inode.runInOrder(() => andThen(this.blocks.loadForDeltas(inode, first, end), write))
     const loaded = this.blocks.loadForDeltas(inode, first, end)
+    // A checkpoint writes in order. Without write-back, it would otherwise wait for a storage node at each page.
+    this.#ahead?.onRead(inode, first, end)
     return inode.runInOrder(() => andThen(loaded, write))
   }
 

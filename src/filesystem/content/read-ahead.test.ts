@@ -11,6 +11,7 @@ const FILE_BLOCKS = 400
 /** Records the blocks that are requested ahead. */
 class ExpectingDevice extends MemoryDevice {
   readonly expected: number[] = []
+  loadForDeltas = () => undefined
   prefetch(first: number, count: number): void {
     for (let i = 0; i < count; i++) this.expected.push(first + i)
   }
@@ -32,12 +33,23 @@ async function setUp() {
     await readBytes(system, file, from * BLOCK_BYTES, count * BLOCK_BYTES)
     return device.expected.splice(0).map((block) => block - first)
   }
-  return { read }
+  const update = async (block: number): Promise<number[]> => {
+    await system.write(file, block * BLOCK_BYTES, marked, undefined, true)
+    return device.expected.splice(0).map((each) => each - first)
+  }
+  return { read, update }
 }
 
 const range = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, i) => from + i)
 
 describe('read-ahead', () => {
+  it('requests the previous versions of pages that a checkpoint writes one by one', async () => {
+    const { update } = await setUp()
+    await update(FILE_BLOCKS - 1)
+    for (let block = 0; block < 14; block += 2) assert.deepEqual(await update(block), [])
+    assert.deepEqual(await update(14), range(15, 79))
+  })
+
   it('requests the next blocks of a sequential scan once each, up to the end of the file', async () => {
     const { read } = await setUp()
     const ahead: number[] = []
