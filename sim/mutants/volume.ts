@@ -29,7 +29,32 @@ const abandoned = of('reading/abandoned-leases.ts', 'test/integration/storage/ab
 
 const retirement = of('records/volume-changes.ts', 'test/integration/storage/retirement.test.ts')
 
+const diskCache = of('writing/disk-cache.ts', 'src/instance/file-server/cache-file.test.ts')
+const blockCache = (change: Change): Mutant => ({
+  ...change,
+  file: 'src/volume/writing/block-cache.ts',
+  runner: { kind: 'seeds', from: 3000, seeds: 40 },
+})
+
 export const VOLUME_MUTANTS: readonly Mutant[] = [
+  diskCache({
+    name: 'disk cache without checksums',
+    rule: 'a damaged block of the disk cache is read from storage',
+    find: '=== this.#checksums[slot]',
+    replace: '>= 0',
+  }),
+  blockCache({
+    name: 'old version stays in the disk cache',
+    rule: 'a writer reads its newest version of a block',
+    find: 'this.disk?.supersede(block, lsn)',
+    replace: '',
+  }),
+  blockCache({
+    name: 'trimmed block stays in the disk cache',
+    rule: 'a trimmed block reads as zeros',
+    find: 'this.disk?.dropRange(first, end)',
+    replace: '',
+  }),
   abandoned({
     name: 'clocks of hosts trusted',
     rule: 'With several hosts, the lease of a view is removed only after it was watched for its whole duration.',

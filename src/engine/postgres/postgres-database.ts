@@ -31,6 +31,7 @@ import { AccessEnforcer } from '../supervision/access-enforcer.ts'
 import { stallReader } from '../supervision/replication-stall.ts'
 import { ExecutionCapture } from './advice/execution-capture.ts'
 import { prepareData } from './data-preparation.ts'
+import { setsGroupCommit } from './defaults/commit-delay.ts'
 import { slotWalBytesMax } from './defaults/slot-wal-limit.ts'
 import { checkpointWalFile } from './files/checkpoint-wal.ts'
 import { readControlFile, removeSlots } from './files/data-directory.ts'
@@ -297,7 +298,12 @@ export class PostgresDatabase implements DatabaseEngine {
       tearsPages,
     }
     if (role === 'writer')
-      return { ...configuration, holdsCommits: this.global.holdsCommits, checkpointBytes: this.#pacer?.distanceBytes }
+      return {
+        ...configuration,
+        holdsCommits: this.global.holdsCommits,
+        checkpointBytes: this.#pacer?.distanceBytes,
+        commitDelayUs: setsGroupCommit(this.#parameters()) ? 0 : this.#pacer?.commitDelayUs,
+      }
     return {
       ...configuration,
       primary: this.#primary,

@@ -10,6 +10,7 @@ import type { Setting } from '../../parameters/setting.ts'
 import { LOG_LINE_PREFIX } from '../logs/logged-names.ts'
 import type { Major } from '../versions/versions.ts'
 import { DISTANCE_BYTES_MIN, timeoutSeconds } from './checkpoint-distance.ts'
+import { COMMIT_SIBLINGS } from './commit-delay.ts'
 
 /** The memory of a serverless instance: at its minimum capacity, and at the present one. */
 export interface ServerlessMemory {
@@ -31,6 +32,7 @@ export interface SettingsOptions {
   readonly walFileBytes?: number | undefined
   /** The WAL between two checkpoints of a writer; default: the minimum. */
   readonly checkpointBytes?: number | undefined
+  readonly commitDelayUs?: number | undefined
   readonly isStandby?: boolean
   /** Whether the server starts with a recovery from a crash. */
   readonly isRecovering?: boolean
@@ -108,6 +110,22 @@ const checkpoints = ({
   { name: 'checkpoint_warning', value: '0', reason: 'frequent checkpoints are intended' },
 ]
 
+const groupCommit = ({ commitDelayUs = 0 }: SettingsOptions): Setting[] =>
+  commitDelayUs === 0
+    ? []
+    : [
+        {
+          name: 'commit_delay',
+          value: `${commitDelayUs}`,
+          reason: 'the CPUs are saturated, and each WAL flush needs them',
+        },
+        {
+          name: 'commit_siblings',
+          value: `${COMMIT_SIBLINGS}`,
+          reason: 'fewer sessions would leave the CPUs idle meanwhile',
+        },
+      ]
+
 const storage = (options: SettingsOptions): Setting[] => [
   ...(options.major >= 18
     ? [
@@ -158,6 +176,7 @@ const storage = (options: SettingsOptions): Setting[] => [
     reason: 'the volume only stores changed bytes, and this build only has pglz',
   },
   { name: 'min_wal_size', value: '80MB', reason: 'WAL files are not recycled, so none have to be kept' },
+  ...groupCommit(options),
   ...checkpoints(options),
   {
     name: 'checkpoint_flush_after',

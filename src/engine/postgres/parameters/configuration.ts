@@ -51,6 +51,7 @@ export interface Configuration {
   /** The limit for WAL that replication slots retain. */
   readonly slotWalBytesMax?: number
   readonly checkpointBytes?: SettingsOptions['checkpointBytes']
+  readonly commitDelayUs?: SettingsOptions['commitDelayUs']
   readonly parameters: Parameters
   readonly certificate: Certified
   /** Certificate of the authority that signed the certificates of all instances in the cluster, and of readers as clients. */

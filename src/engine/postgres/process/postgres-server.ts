@@ -320,9 +320,10 @@ export class PostgresServer {
   }
 
   #settingsOptions(configuration: Configuration): SettingsOptions {
-    const { memoryBytes, serverless, sortBytesMax, slotWalBytesMax, checkpointBytes, primary } = configuration
+    const { memoryBytes, serverless, sortBytesMax, slotWalBytesMax, checkpointBytes, commitDelayUs, primary } =
+      configuration
     const { major } = this.#options.binaries.version
-    const limits = { sortBytesMax, slotWalBytesMax, checkpointBytes, walFileBytes: this.#walFileBytes }
+    const limits = { sortBytesMax, slotWalBytesMax, checkpointBytes, commitDelayUs, walFileBytes: this.#walFileBytes }
     return {
       major,
       memoryBytes,

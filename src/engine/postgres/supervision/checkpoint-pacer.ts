@@ -1,14 +1,20 @@
-/** Adapts the checkpoint distance of a writer to its load (`checkpoint-distance.ts`), and requests a checkpoint when the load ends. */
+/**
+ * Adapts the checkpoint distance of a writer to its load (`checkpoint-distance.ts`), and requests a checkpoint when the load ends.
+ * The same samples determine its commit delay (`commit-delay.ts`).
+ */
 
 import { SerialQueue } from '../../../system/time/serial-queue.ts'
 import type { EngineReport, VolumeSpace } from '../../interface/database-engine.ts'
 import { pauseUnlessAborted, repeatCheck } from '../../supervision/repeat.ts'
 import { DISTANCE_BYTES_MIN, nextDistance, type PageLimits } from '../defaults/checkpoint-distance.ts'
+import { nextDelayUs } from '../defaults/commit-delay.ts'
 import { PAGE_BYTES } from '../files/file-rules.ts'
 import { parseWalLsn } from '../files/wal-position.ts'
 import type { WriteSample } from './write-sample.ts'
 
 const SAMPLE_MS = 2000
+/** The load that determines the commit delay is averaged over at least this time. */
+const DELAY_WINDOW_MS = 4000
 /** The writer counts as idle with less WAL between two samples. */
 const IDLE_BYTES_MAX = 16 << 10
 /** The next load may be of another kind, so after this time of light load it starts with the shortest distance. */
@@ -27,13 +33,15 @@ export interface PacedWriter {
   allowsLongReplay(needsRestart: boolean): boolean
   sample(): Promise<WriteSample>
   checkpoint(): Promise<void>
-  /** Applies `distanceBytes`. */
+  /** Applies `distanceBytes` and `commitDelayUs`. */
   reconfigure(): Promise<void>
   onError(error: unknown): void
 }
 
 export class CheckpointPacer {
   #distanceBytes = DISTANCE_BYTES_MIN
+  #commitDelayUs = 0
+  #windowStart: WriteSample | undefined
   readonly #writer: PacedWriter
   readonly #end = new AbortController()
   readonly #checkpoints = new SerialQueue()
@@ -45,12 +53,12 @@ export class CheckpointPacer {
   #usualDensity = 0
   #lightMs = 0
 
-  constructor(writer: PacedWriter) {
+  constructor(writer: PacedWriter, pause = pauseUnlessAborted) {
     this.#writer = writer
     const { signal } = this.#end
     void repeatCheck(
       signal,
-      () => pauseUnlessAborted(SAMPLE_MS, signal),
+      () => pause(SAMPLE_MS, signal),
       () => this.#step(),
       writer.onError,
     )
@@ -58,6 +66,10 @@ export class CheckpointPacer {
 
   get distanceBytes(): number {
     return this.#distanceBytes
+  }
+
+  get commitDelayUs(): number {
+    return this.#commitDelayUs
   }
 
   /** `EngineReport.longReplay` */
@@ -80,7 +92,7 @@ export class CheckpointPacer {
 
   /** A lightly loaded writer is not queried, as each session costs a process. */
   #isWorthSampling(): boolean {
-    if (this.#distanceBytes > DISTANCE_BYTES_MIN) return true
+    if (this.#distanceBytes > DISTANCE_BYTES_MIN || this.#commitDelayUs > 0) return true
     const lsn = this.#writer.walLsn()
     if (lsn === null || !this.#writer.allowsLongReplay(false)) return false
     return Number(parseWalLsn(lsn)) - (this.#last?.end ?? 0) >= DISTANCE_BYTES_MIN / 2
@@ -90,7 +102,7 @@ export class CheckpointPacer {
     if (!this.#isWorthSampling()) return
     const writer = this.#writer
     const sample = await writer.sample().catch(async (error: unknown) => {
-      if (!writer.allowsLongReplay(false)) await this.#apply(DISTANCE_BYTES_MIN)
+      if (!writer.allowsLongReplay(false)) await this.#apply(DISTANCE_BYTES_MIN, 0)
       throw error
     })
     const newBytes = sample.end - (this.#last?.end ?? 0)
@@ -101,20 +113,32 @@ export class CheckpointPacer {
     const hasLongReplay = this.longReplay !== undefined
     const adapted = this.#adapt(sample)
     const isAllowed = writer.allowsLongReplay(sample.needsRestart) && this.#lightMs < FORGET_MS
-    await this.#apply(isAllowed ? adapted : DISTANCE_BYTES_MIN)
+    await this.#apply(isAllowed ? adapted : DISTANCE_BYTES_MIN, this.#delayAfter(sample))
     // PostgreSQL would wait for the next WAL file, or for `checkpoint_timeout`.
     if (hasLongReplay && (isIdle || !isAllowed)) await this.checkpoint()
   }
 
-  async #apply(distanceBytes: number): Promise<void> {
-    const before = this.#distanceBytes
-    if (distanceBytes === before) return
+  async #apply(distanceBytes: number, delayUs: number): Promise<void> {
+    const [beforeBytes, beforeUs] = [this.#distanceBytes, this.#commitDelayUs]
+    if (distanceBytes === beforeBytes && delayUs === beforeUs) return
     this.#distanceBytes = distanceBytes
+    this.#commitDelayUs = delayUs
     await this.#writer.reconfigure().catch((error: unknown) => {
-      // The next step tries again.
-      this.#distanceBytes = before
+      // A later step tries again.
+      this.#distanceBytes = beforeBytes
+      this.#commitDelayUs = beforeUs
       throw error
     })
+  }
+
+  #delayAfter(sample: WriteSample): number {
+    this.#windowStart ??= sample
+    const start = this.#windowStart
+    const ms = sample.atMs - start.atMs
+    if (ms < DELAY_WINDOW_MS) return this.#commitDelayUs
+    this.#windowStart = sample
+    const commitsPerSecond = (1000 * Math.max(sample.transactions - start.transactions, 0)) / ms
+    return nextDelayUs(this.#commitDelayUs, { commitsPerSecond, busyShare: (sample.busyMs - start.busyMs) / ms })
   }
 
   #adapt(sample: WriteSample): number {

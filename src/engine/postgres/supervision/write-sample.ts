@@ -1,4 +1,5 @@
-/** Samples what a writer has written, as far as the time of its recovery depends on it. */
+/** Samples what a writer has written, as far as its checkpoints and its group commit depend on it. */
+import { cpus } from 'node:os'
 import { WAL_PAGE_BYTES, WalBlocks } from '../files/wal-blocks.ts'
 import type { Query } from '../sql/session.ts'
 
@@ -14,6 +15,7 @@ const sampleQuery = (major: number): string => `
   SELECT (lsn - '0/0')::float8 AS "end", (redo_lsn - '0/0')::float8 AS redo, (${pageWrites(major)})::float8 AS pages,
     (SELECT count(*) FROM pg_ls_dir('pg_wal') AS name WHERE name ~ '^[0-9A-F]{24}$')::float8
       * pg_size_bytes(current_setting('wal_segment_size')) AS "walBytes",
+    pg_snapshot_xmax(pg_current_snapshot())::text AS transactions,
     pg_size_bytes(current_setting('shared_buffers'))::float8 AS "bufferBytes",
     EXISTS (SELECT FROM pg_replication_slots) OR EXISTS (SELECT FROM pg_prepared_xacts)
       OR EXISTS (SELECT FROM pg_settings WHERE pending_restart) OR NOT current_setting('data_checksums')::bool AS "needsRestart",
@@ -23,6 +25,11 @@ const sampleQuery = (major: number): string => `
   FROM pg_control_checkpoint(), pg_current_wal_lsn() AS lsn, pg_walfile_name_offset(lsn)`
 
 export interface WriteSample {
+  readonly atMs: number
+  /** The mean busy time of the host's CPUs so far. */
+  readonly busyMs: number
+  /** All transactions that have written so far. */
+  readonly transactions: number
   readonly end: number
   readonly redo: number
   /** All page writes so far. */
@@ -47,6 +54,12 @@ export async function sampleWrites(query: Query, major: number): Promise<WriteSa
   const [row = {}] = await query(sampleQuery(major))
   const end = Number(row.end)
   return {
+    atMs: performance.now(),
+    busyMs: cpus().reduce(
+      (sum, { times }, _, all) => sum + (times.user + times.nice + times.sys + times.irq) / all.length,
+      0,
+    ),
+    transactions: Number(row.transactions),
     end,
     redo: Number(row.redo),
     pages: Number(row.pages),
