@@ -77,6 +77,8 @@ export interface Load {
   readonly seconds?: number
   /** Further options of sysbench or of the script. */
   readonly options?: Readonly<Record<string, string | number>>
+  /** The working directory, from which `mysql-ssl` reads its certificates. */
+  readonly directory?: string
   /** Ends the load. */
   readonly signal?: AbortSignal
 }
@@ -132,7 +134,7 @@ export function runSysbench(
   { command, scripts, environment }: Sysbench,
   target: Target | Reach | URL,
   action: string,
-  { script, clients, tables, rows, seconds, signal, options: more }: Load,
+  { script, clients, tables, rows, seconds, directory, signal, options: more }: Load,
 ): Promise<string> {
   const [program, ...first] = command
   const options = {
@@ -150,6 +152,7 @@ export function runSysbench(
     spawn(program, [...first, join(scripts, `${script}.lua`), ...args, action], {
       stdio: ['ignore', 'pipe', 'pipe'],
       env: environment,
+      cwd: directory,
       ...(signal === undefined ? {} : { signal, killSignal: 'SIGKILL' }),
     }),
   )
@@ -165,7 +168,14 @@ export function runSysbench(
       else
         reject(
           new Error(
-            `sysbench ${script} ${action} failed: ${signalName ?? /^FATAL: .*/m.exec(output) ?? output.trim().split('\n').at(-1)}`,
+            `sysbench ${script} ${action} failed: ${
+              signalName ??
+              output
+                .match(/^FATAL: .*/gm)
+                ?.slice(0, 2)
+                .join(' ') ??
+              output.trim().split('\n').at(-1)
+            }`,
           ),
         )
     })

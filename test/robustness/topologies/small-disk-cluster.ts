@@ -3,6 +3,7 @@ import { chmodSync, mkdirSync, mkdtempDisposableSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { SmallFileSystem } from '../../support/faults/small-file-system.ts'
+import { whenWeEnd } from '../../support/harness/child-processes.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
 import { clusterIn, type OneCluster } from './one-cluster.ts'
 
@@ -15,7 +16,8 @@ export interface SmallDiskCluster extends OneCluster {
 
 export async function smallDiskCluster(engine: OneCluster['engine']): Promise<SmallDiskCluster> {
   await using resources = new AsyncDisposableStack()
-  const { path } = resources.use(mkdtempDisposableSync(join(tmpdir(), 'endure-')))
+  const { path, remove } = resources.use(mkdtempDisposableSync(join(tmpdir(), 'endure-')))
+  resources.defer(whenWeEnd(remove))
   // Engines run as other users.
   chmodSync(path, 0o755)
   const disk = resources.adopt(SmallFileSystem.mount('ext4', join(path, 'disk'), DISK_BYTES), (each) => each.unmount())

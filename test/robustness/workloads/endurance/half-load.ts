@@ -1,6 +1,8 @@
 /** Runs sysbench's writes through the proxy at half of their highest rate. Disk use, memory and latency must level off. */
 import assert from 'node:assert/strict'
-import { readFile } from 'node:fs/promises'
+import { execFileSync } from 'node:child_process'
+import { copyFile, readFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { DATABASE, findSysbench, type Load, numberIn, runSysbench } from '../../../../bench/sysbench/program.ts'
 import { median } from '../../../../bench/volume/samples.ts'
 import { DEFAULT_NODE_OPTIONS } from '../../../../src/storage/context/node-options.ts'
@@ -45,6 +47,13 @@ async function memoryBytes(home: RegionHome): Promise<number> {
     .reduce((sum, [, kib]) => sum + Number(kib) * 1024, 0)
 }
 
+/** sysbench's MySQL driver uses TLS only with these files. The proxy does not check the client's certificate. */
+async function writeTlsFiles(home: RegionHome, directory: string): Promise<void> {
+  await copyFile(join(home.root, 'authority.crt'), join(directory, 'cacert.pem'))
+  const request = 'req -x509 -newkey rsa:2048 -nodes -subj /CN=sysbench -keyout client-key.pem -out client-cert.pem'
+  execFileSync('openssl', request.split(' '), { cwd: directory, stdio: 'pipe' })
+}
+
 const rateIn = (output: string): number => numberIn(output, /transactions:.*\(([\d.]+) per sec/)
 
 export const halfLoad =
@@ -61,12 +70,13 @@ export const halfLoad =
     let isSampling = false
 
     function run(action: string, { options, ...load }: Partial<Load>): Promise<string> {
-      const allOptions = { 'rand-type': 'uniform', percentile: 99, ...options }
+      const allOptions = { 'rand-type': 'uniform', percentile: 99, 'mysql-ssl': 'on', ...options }
       return runSysbench(sysbench, url, action, {
         script: 'oltp_write_only',
         clients: 32,
         tables: 4,
         rows,
+        directory: disk.folder,
         ...load,
         options: allOptions,
       })
@@ -111,6 +121,7 @@ export const halfLoad =
     return {
       async start() {
         url = new URL(await proxyUrl(home, 'demo'))
+        await writeTlsFiles(home, disk.folder)
         await queryUrl(url.href, `CREATE DATABASE ${DATABASE}`)
         await run('prepare', { clients: 4 })
         const seconds = Math.min(CALIBRATION_SECONDS_MAX, Math.ceil(runMs / 10_000))
