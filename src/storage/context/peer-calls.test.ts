@@ -48,9 +48,9 @@ describe('a call to a peer', () => {
       ],
     )
     assert.equal(new Set(sent.map(({ request }) => request)).size, 3)
-    answer(encodeResult(sent[2]?.request ?? 0, { vdl: 3 }, new Uint8Array(5)))
+    answer(encodeResult(sent[2]?.request ?? 0, { vdl: 3, segments: [] }, new Uint8Array(5)))
     answer(encodeFailure(sent[0]?.request ?? 0, new VolumeError('UnknownSegment', 'none')))
-    answer(encodeResult(sent[1]?.request ?? 0, { vdl: 2 }))
+    answer(encodeResult(sent[1]?.request ?? 0, { vdl: 2, segments: [] }))
     assert.deepEqual([first, second, third], [['UnknownSegment'], ['2 0'], ['3 5']])
   })
 
@@ -61,7 +61,7 @@ describe('a call to a peer', () => {
     assert.deepEqual(first, [])
     tickAt(500)
     tickAt(3000)
-    for (const vdl of [1, 2]) answer(encodeResult(sent[0]!.request, { vdl }))
+    for (const vdl of [1, 2]) answer(encodeResult(sent[0]!.request, { vdl, segments: [] }))
     assert.deepEqual(first, ['overdue', '1 0'])
   })
 
@@ -69,7 +69,7 @@ describe('a call to a peer', () => {
     const { time, sent, peers, call, answer, tickAt } = setUp()
     call('a')
     time.ms = 1000
-    answer(encodeResult(sent[0]!.request, { vdl: 1 }))
+    answer(encodeResult(sent[0]!.request, { vdl: 1, segments: [] }))
     const second = call('a')
     tickAt(4999)
     peers.receiving(1)
@@ -95,7 +95,7 @@ describe('a call to a peer', () => {
   it('ignores answers to unknown requests', () => {
     const { call, answer } = setUp()
     const answers = call('a')
-    answer(encodeResult(999, { vdl: 1 }))
+    answer(encodeResult(999, { vdl: 1, segments: [] }))
     assert.throws(() => answer([new Uint8Array(5)]), { code: 'BadRequest' })
     assert.deepEqual(answers, [])
   })

@@ -16,7 +16,7 @@ export interface CipherCall {
   readonly key: KeyObject
   readonly iv: Uint8Array
   readonly input: Uint8Array
-  /** As long as the input. */
+  /** Has the length of the input. */
   readonly output: Uint8Array
   /** GCM's additional authenticated data. */
   readonly aad?: Uint8Array
