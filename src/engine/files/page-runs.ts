@@ -1,4 +1,5 @@
 /** Reads the pages that a recovery needs into the file server's cache, in order and with neighbours in one request. */
+import { forEachInSlices } from '../../system/time/time-slices.ts'
 import type { DataFile } from '../interface/file-rules.ts'
 
 /** Pages between two that are needed are read, too: they cost less than another request. */
@@ -30,9 +31,10 @@ export async function readRuns(runs: readonly PageRun[], bytesMax: number, pendi
   const read = async ({ file, offset, bytes }: PageRun) => file.read(offset, unused.subarray(0, bytes))
   const pending: Promise<number>[] = []
   let [totalBytes, pendingBytes] = [0, 0]
-  for (const run of runs) {
+  // Reads of cached pages do not wait for anything.
+  await forEachInSlices(runs, async (run) => {
     totalBytes += run.bytes
-    if (totalBytes > bytesMax) break
+    if (totalBytes > bytesMax) return
     // The engine will get the same error.
     pending.push(
       read(run)
@@ -40,6 +42,6 @@ export async function readRuns(runs: readonly PageRun[], bytesMax: number, pendi
         .then(() => run.bytes),
     )
     for (pendingBytes += run.bytes; pendingBytes >= pendingBytesMax; ) pendingBytes -= await pending.shift()!
-  }
+  })
   await Promise.all(pending)
 }
