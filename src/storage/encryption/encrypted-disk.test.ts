@@ -3,6 +3,7 @@ import { createSecretKey, randomFillSync } from 'node:crypto'
 import { describe, it } from 'node:test'
 import fc from '../../../test/support/harness/properties.ts'
 import { MemoryDisk } from '../../../test/support/storage/memory-disk.ts'
+import { cipherContext } from '../../system/crypto/cipher-context.ts'
 import type { DiskFile } from '../disk/disk.ts'
 import { CHUNK_BYTES, EncryptedDisk } from './encrypted-disk.ts'
 
@@ -71,6 +72,20 @@ describe('an encrypted file', () => {
       }),
       { numRuns: 200 },
     )
+  })
+
+  it('wipes the last plaintext and key when it is closed, and can be read again', (t) => {
+    const context = cipherContext('aes-256-gcm')
+    const [decrypt, wipe] = [t.mock.method(context, 'decrypt'), t.mock.method(context, 'wipe')]
+    const { encrypted } = setUp()
+    const [file, content] = [encrypted.create('f'), sample(45 * CHUNK_BYTES + 3)]
+    file.write(0, content)
+    file.read(0, 1)
+    const { output } = decrypt.mock.calls[0]!.arguments[0]
+    assert.deepEqual(output, sample(CHUNK_BYTES))
+    file.close()
+    assert.deepEqual([output, wipe.mock.callCount()], [new Uint8Array(CHUNK_BYTES), 1])
+    assert.deepEqual(encrypted.open('f').read(0, content.length), content)
   })
 
   it('contains no plain text', () => {

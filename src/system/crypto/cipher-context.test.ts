@@ -27,6 +27,8 @@ it("GCM encrypts, decrypts and refuses the same messages as Node's own functions
       const output = new Uint8Array(plain.length)
       assert.equal(each.decrypt({ ...message, output }), isIntact)
       if (isIntact) assert.deepEqual(output, plain)
+      const truncated = { ...message, input: message.input.subarray(0, -1), output: output.subarray(0, -1) }
+      if (plain.length > 0) assert.equal(each.decrypt(truncated), false)
     }
   })
   fc.assert(property, { examples: [[new Uint8Array(0), new Uint8Array(0), 0, 'none']] })
