@@ -10,13 +10,13 @@ export const DISTANCE_BYTES_MIN = 4 * MIB
 export const DISTANCE_BYTES_MAX = 128 * MIB
 
 /** The part of a restart's 25 s that is left for the replay. */
-export const REPLAY_MS_MAX = 20_000
+export const REPLAY_MS_MAX = 18_000
 
 /**
  * The time that a recovery needs at the worst moment, for what one checkpoint interval has written. These are estimates from
  * recoveries on two slow cores (`npm run bench -- sustained --recovery`). Each page is read in one of three ways, and replayed.
  */
-const REPLAY_MS = { walMib: 80, page: 0.05 }
+const REPLAY_MS = { walMib: 100, page: 0.05 }
 const READ_MS = { withNeighbours: 0.08, ahead: 0.25, onDemand: 0.45 }
 
 /** A short interval says little about a much longer one. */
