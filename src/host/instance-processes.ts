@@ -4,6 +4,7 @@
  */
 
 import { existsSync, readdirSync, rmSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { DEFAULT_ENGINE, engineNamed } from '../engine/engines.ts'
@@ -17,6 +18,7 @@ import { writerSettings } from '../instance/messages/promotion-messages.ts'
 import { serverMemoryMibFor } from '../instance/messages/server-command.ts'
 import { removeSecrets, SERVER_MEMORY_MIB, splitSecrets, writeSettings } from '../instance/messages/settings-file.ts'
 import {
+  diskCacheFile,
   holdScratchFiles,
   prepareInstanceFolder,
   runFolder,
@@ -466,6 +468,10 @@ export class InstanceProcesses {
     await endProcessesBelow(place)
     await clearMounts(place)
     await clearMounts(resolveMountPoint(temporaryFolder(folder)))
+    // A restart does not wait until the disk has freed its blocks.
+    rm(diskCacheFile(folder), { force: true }).catch((error: unknown) =>
+      this.#options.say(`instance ${name}: its disk cache cannot be deleted: ${messageOf(error)}`),
+    )
   }
 
   async remove(name: string): Promise<void> {

@@ -23,7 +23,7 @@ async function openCache(t: TestContext) {
   const served = { folder, cacheBytes: MEMORY_BYTES, onError: (what: string) => errors.push(what) }
   const file = new LocalCacheFile(served, async () => disk)
   t.after(() => file.close().finally(() => rmSync(folder, { recursive: true })))
-  await until('the old file is deleted', () => file.limitBytes > 0 && !existsSync(path))
+  await until('the old file is deleted', () => file.bytesMax > 0 && !existsSync(path))
   let fetched = 0
   const fetch: ConstructorParameters<typeof ReadCache>[2] = async (first, _count, take) => {
     fetched++
@@ -70,6 +70,18 @@ it('reads continue if the disk cache cannot be created, which is logged once', a
   await read(200)
   await read(200)
   assert.equal(errors.length, 1)
+})
+
+it('an unused disk cache follows the free space', async (t) => {
+  const { file, disk } = await openCache(t)
+  disk.freeBytes = 0
+  await until('it has no space', () => file.bytesMax === 0)
+})
+
+it('the disk cache works beside that of a reader that is being promoted', async (t) => {
+  const { path, errors, read } = await openCache(t)
+  writeFileSync(path, "the reader's cache")
+  assert.deepEqual([await read(200), await read(200), errors], [200, 0, []])
 })
 
 it('BOREALIS_DISK_CACHE limits the size, and refuses other values', () => {

@@ -1,17 +1,17 @@
 /**
  * The file of a `DiskCache`, and its share of the local disk. It is created with the first write. It keeps its name, because a
- * killed process would otherwise have to free gigabytes before it exits; the next file server deletes it.
+ * killed process would otherwise have to free gigabytes before it exits; the agent or the next file server deletes it.
  */
 import { randomBytes } from 'node:crypto'
 import { read } from 'node:fs'
 import { type FileHandle, open, readdir, rm, statfs } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
+import { dirname } from 'node:path'
 import { DEFAULT_NODE_OPTIONS } from '../../storage/context/node-options.ts'
 import { expectRandomReads, readCached } from '../../storage/disk/real-cached-read.ts'
 import { BLOCK_KEY_BYTES, BlockCipher } from '../../system/crypto/block-cipher.ts'
 import { diskCacheBytes } from '../../system/process/disk-cache-size.ts'
 import type { CacheFile } from '../../volume/writing/disk-cache.ts'
-import { scratchFolder } from '../resources/instance-folder.ts'
+import { diskCacheFile } from '../resources/instance-folder.ts'
 import type { OverlayDisk } from './overlay-limit.ts'
 import type { ServedVolume } from './served-files.ts'
 
@@ -36,7 +36,7 @@ export class LocalCacheFile implements CacheFile {
   readonly #removed: Promise<void>
   #opening: Promise<FileHandle> | undefined
   #file: FileHandle | undefined
-  #timer: NodeJS.Timeout | undefined
+  readonly #timer = setInterval(() => void this.#checkSpace(), CHECK_MS).unref()
   #bytesMax = 0
   #isClosed = false
   #hasFailed = false
@@ -46,23 +46,15 @@ export class LocalCacheFile implements CacheFile {
     measure = measureDisk,
   ) {
     this.#measureDisk = () => measure(folder)
-    this.#path = join(scratchFolder(folder), 'cache')
+    this.#path = diskCacheFile(folder)
     this.#configuredBytes = diskCacheBytes(cacheBytes)
     this.#onError = onError
     this.#removed = this.#remove()
     void this.#checkSpace()
   }
 
-  /** The limit as of the last check. */
-  get limitBytes(): number {
-    return this.#bytesMax
-  }
-
   get bytesMax(): number {
-    if (this.#isClosed) return 0
-    // An instance whose blocks fit into memory never gets here, and needs no timer.
-    this.#timer ??= setInterval(() => void this.#checkSpace(), CHECK_MS).unref()
-    return this.#bytesMax
+    return this.#isClosed ? 0 : this.#bytesMax
   }
 
   read(offset: number, into: Uint8Array, done: (isRead: boolean) => void): void {
@@ -90,13 +82,15 @@ export class LocalCacheFile implements CacheFile {
     clearInterval(this.#timer)
     const file = await this.#opening?.catch(() => undefined)
     if (file === undefined) return
-    // In a promotion, the name has passed to the writer's file.
+    // In a promotion, the name may have passed to the other cache.
     if ((await file.stat()).nlink > 0) await this.#remove()
     await file.close()
   }
 
   async #create(): Promise<FileHandle> {
     await this.#removed
+    // During a promotion, reader and writer each have a cache. The older file stays usable without its name.
+    await this.#remove()
     this.#file = await open(this.#path, 'wx+', 0o600)
     expectRandomReads(this.#file.fd)
     return this.#file

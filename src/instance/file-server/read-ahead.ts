@@ -13,7 +13,7 @@ const CACHE_SHARE = 0.75
 const HOLD_MS_MAX = 15_000
 
 export const readAheadBytesMax = (memoryBytes: number, disk: LocalCacheFile): number =>
-  (memoryBytes + disk.limitBytes) * CACHE_SHARE
+  (memoryBytes + disk.bytesMax) * CACHE_SHARE
 
 interface ReadAheadTarget {
   readonly stored: FileOperations

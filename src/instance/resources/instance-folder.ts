@@ -51,7 +51,8 @@ export const syncFileSystem = (folder: string): Promise<unknown> => run('sync', 
 const SCRATCH_FILE = 'blocks'
 /** Contains the files in `temporaryFolder`. */
 const TEMPORARY_FILE = 'temporary'
-export const scratchFolder = (folder: string): string => join(folder, 'scratch')
+const scratchFolder = (folder: string): string => join(folder, 'scratch')
+export const diskCacheFile = (folder: string): string => join(scratchFolder(folder), 'cache')
 
 /** The scratch file's share of the free disk space: the engine's temporary files, and the overlay of a reader. */
 const SCRATCH_SHARE = 0.5

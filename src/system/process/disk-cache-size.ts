@@ -2,9 +2,9 @@
 import { parseBytes } from '../text/size-text.ts'
 import { UserError } from '../user-error.ts'
 
-/** The index has 60 bytes for each block, so it then takes an eighth of the block cache's memory. */
+/** The index takes memory from the block cache. */
 const MEMORY_FACTOR = 16
-/** A `Map` of four million blocks pauses the file server for a tenth of a second when it grows. */
+/** The index is a `Map`, which blocks the file server while it is rehashed. */
 const BYTES_MAX = 32 * 2 ** 30
 
 /** Reads `BOREALIS_DISK_CACHE`. @param memoryBytes the size of the block cache @throws UserError */
