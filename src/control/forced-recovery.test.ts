@@ -125,6 +125,12 @@ describe('the backups of a cluster after a forced recovery', () => {
     assert.equal(records.snapshots().at(-1), 'failed 1')
   })
 
+  it('begin with the new volume, so that the time before is no gap that stops trimming', () => {
+    using records = setUp()
+    recordRecovered(records, { ...records.cluster, hasData: true, dataSinceMs: 1 }, TIME_MS, { volume: OTHER })
+    assert.equal(records.store.cluster('demo')?.dataSinceMs, records.nowMs)
+  })
+
   it('are retained when the cluster is given up', () => {
     using records = setUp()
     recordGivenUp(records, records.cluster, 'it has no copy')

@@ -135,7 +135,7 @@ export function recordRecovered(
     ...cluster,
     // The last change of the master password may be among the lost ones.
     ...(kindOf(cluster) === 'standard' && cluster.hasData && { hasOldPassword: true }),
-    ...(volume !== undefined && { volume, pastSinceMs: nowMs }),
+    ...(volume !== undefined && { volume, pastSinceMs: nowMs, ...(cluster.hasData && { dataSinceMs: nowMs }) }),
     ...(journal !== undefined && cluster.dsql && { dsql: { ...cluster.dsql, journal } }),
   })
   recordResourceEvent(records, 'clusterRecovered', 'cluster', cluster.name, { host, time: recoveredTimeText(timeMs) })

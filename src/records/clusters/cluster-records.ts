@@ -238,7 +238,7 @@ export interface ClusterRecord extends Owned {
   readonly stage: 'creating' | 'live' | 'deleting'
   /** A writer has been available at least once, so readers can start. */
   readonly hasData: boolean
-  /** When `hasData` became true; undefined for clusters of versions that did not record it. */
+  /** When `hasData` became true, or the data was last replaced; undefined for clusters of versions that did not record it. */
   readonly dataSinceMs?: number
   /** The start of the history in the volumes if that is later than the settings say: it was trimmed, or the settings were different. */
   readonly pastSinceMs?: number
