@@ -174,11 +174,14 @@ function parseBudget(text: string): HistoryBudget | null {
 /** Changes the settings that AWS does not have. @returns whether the command has changed only those */
 async function modifyOwnSettings(home: Home, name: string, values: Input['modify']['values']): Promise<boolean> {
   const { ttl, 'no-ttl': noTtl, 'history-budget': size, 'no-wait': _, ...others } = values
-  const budget = size === undefined ? undefined : parseBudget(size)
   const changesTtl = ttl !== undefined || noTtl
+  const changesOthers = Object.values(others).some((value) => value !== false)
+  // They are separate requests, so one could take effect although the command fails.
+  if (size !== undefined && (changesTtl || changesOthers))
+    throw new UsageError('--history-budget cannot be combined with other changes: use a command for each')
+  if (size !== undefined) await ask(home, 'setHistoryBudget', { name, budget: parseBudget(size) })
   if (changesTtl) await ask(home, 'setTtl', { name, ttlMs: ttl === undefined ? null : parseTtl(ttl) })
-  if (budget !== undefined) await ask(home, 'setHistoryBudget', { name, budget })
-  return (changesTtl || budget !== undefined) && Object.values(others).every((value) => value === false)
+  return (changesTtl || size !== undefined) && !changesOthers
 }
 
 async function modify(home: Home, { values, positionals }: Input['modify']): Promise<void> {

@@ -50,6 +50,7 @@ export function historyBudgetSuite(engine: 'postgres' | 'mysql'): void {
     assert.ok(Number((await shop.history()).budgetBytes) >= 2 ** 30)
     await refused(/from 16 MiB/, 'cluster', 'modify', 'shop', '--history-budget', '5')
     await refused(/use a size/, 'cluster', 'modify', 'shop', '--history-budget', 'much')
+    await refused(/cannot be combined/, 'cluster', 'modify', 'shop', '--history-budget', 'auto', '--ttl', '1h')
     await home.succeeds('cluster', 'modify', 'shop', '--history-budget', '16MiB')
   })
 
