@@ -9,7 +9,7 @@ it('reading cached pages ahead lets the event loop turn, and stops at its limit'
     return reads++
   }
   setImmediate(() => (readsAtTurn = reads))
-  await readRuns(Array(50).fill({ file: { bytes: 1, read }, offset: 0, bytes: 1 }), 30, 4)
+  await readRuns(Array(50).fill({ file: { bytes: 1, read }, offset: 0, bytes: 1 }), 30)
   assert.equal(reads, 30)
   assert(readsAtTurn < 30)
 })

@@ -6,6 +6,8 @@ import type { DataFile } from '../interface/file-rules.ts'
 const GAP_PAGES_MAX = 2
 /** The size of one response of a storage node. */
 const RUN_BYTES_MAX = 256 << 10
+/** Keeps the storage nodes busy, but lets the engine's own reads get through. */
+const PENDING_BYTES_MAX = 3 * RUN_BYTES_MAX
 
 export interface PageRun {
   readonly file: DataFile
@@ -25,8 +27,7 @@ export function runsOf(file: DataFile, pages: Iterable<number>, pageBytes: numbe
   return runs
 }
 
-/** @param pendingBytesMax no further read begins while this much is requested, so that the engine's own reads get through */
-export async function readRuns(runs: readonly PageRun[], bytesMax: number, pendingBytesMax: number): Promise<void> {
+export async function readRuns(runs: readonly PageRun[], bytesMax: number): Promise<void> {
   const unused = new Uint8Array(RUN_BYTES_MAX)
   const read = async ({ file, offset, bytes }: PageRun) => file.read(offset, unused.subarray(0, bytes))
   const pending: Promise<number>[] = []
@@ -41,7 +42,7 @@ export async function readRuns(runs: readonly PageRun[], bytesMax: number, pendi
         .catch(() => {})
         .then(() => run.bytes),
     )
-    for (pendingBytes += run.bytes; pendingBytes >= pendingBytesMax; ) pendingBytes -= await pending.shift()!
+    for (pendingBytes += run.bytes; pendingBytes >= PENDING_BYTES_MAX; ) pendingBytes -= await pending.shift()!
   })
   await Promise.all(pending)
 }

@@ -35,11 +35,14 @@ describe('reading ahead of the recovery of MySQL', { skip: (await mysqlProblem()
           await query(`CREATE TABLE shop.${table} (id int PRIMARY KEY, note char(250)) WITH RECURSIVE numbers (id) AS
             (SELECT 1 UNION ALL SELECT id + 1 FROM numbers WHERE id < 12000) SELECT id, 'old' AS note FROM numbers`)
         }
+        await query(`CREATE TABLE shop.scattered (id int PRIMARY KEY, n int, note char(250))
+          SELECT id + 12000 * column_0 AS id, 0 AS n, note FROM shop.changed, (VALUES ROW(0), ROW(1), ROW(2), ROW(3)) AS copies ORDER BY 1`)
         await query('SET GLOBAL innodb_max_dirty_pages_pct_lwm = 0, GLOBAL innodb_max_dirty_pages_pct = 0')
         const isWritten = async () => new Set((await query(UNWRITTEN)).map((row) => row.Value)).size === 1
         await until('the checkpoint has reached the end of the log', isWritten, 60_000)
         await query('SET GLOBAL innodb_max_dirty_pages_pct = 99, GLOBAL innodb_idle_flush_pct = 0')
         await query(`UPDATE shop.changed SET note = REPEAT('new', 80) WHERE id > 4000`)
+        await query('UPDATE shop.scattered SET n = 1 WHERE id % 300 = 0')
         dirty = (await query(DIRTY)).map(({ path, page }) => `${path?.slice('./'.length)} ${page}`)
       })
     } finally {
@@ -74,7 +77,7 @@ describe('reading ahead of the recovery of MySQL', { skip: (await mysqlProblem()
 
   it('reads the changed pages of tables and undo logs, and few others', async () => {
     const { pages } = await readAhead(100 * MIB)
-    for (const kind of ['shop/changed.ibd', 'undo_']) {
+    for (const kind of ['shop/changed.ibd', 'shop/scattered.ibd', 'undo_']) {
       const changed = dirty.filter((page) => page.startsWith(kind))
       const read = changed.filter((page) => pages.has(page))
       assert(changed.length > 100 && read.length > 0.9 * changed.length, `${kind}: ${read.length} of ${changed.length}`)

@@ -53,6 +53,5 @@ export async function readAheadOfRecovery(files: DataFiles, bytesMax: number): P
 
   const tablespaces = [...(await findTablespaces(files))]
   const runs = tablespaces.flatMap(([space, file]) => runsOf(file, pagesBySpace.get(space) ?? [], PAGE_BYTES))
-  // One at a time, as MySQL reads its log meanwhile.
-  await readRuns(runs, bytesMax - bytes, PAGE_BYTES)
+  await readRuns(runs, bytesMax - bytes)
 }

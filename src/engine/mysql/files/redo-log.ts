@@ -1,9 +1,9 @@
 /**
  * Finds the pages that InnoDB's redo log changes after its checkpoint, in the format of MySQL 8.0.30 and later (`log0constants.h`).
  *
- * The length of a record depends on its type and on the version, so this does not read them all. Each block of the log tells where
- * its first mini-transaction starts, and a record starts with its page: these are a sample, which has most of the pages because
- * most are changed several times. So the result is only good for reading ahead.
+ * The length of a record depends on its type and on the version, so this does not parse them. A record starts with its type and
+ * its page. Each block tells where its first mini-transaction starts, and changes of rows are found by their first bytes. Some
+ * pages are missed and some are wrong, so the result is only good for reading ahead.
  */
 import type { DataFile, DataFiles } from '../../interface/file-rules.ts'
 
@@ -35,8 +35,12 @@ const BLOCK_NUMBERS = 2 ** 30
 const TYPE_MASK = 0x7f
 /** MLOG_MULTI_REC_END, MLOG_DUMMY_RECORD, MLOG_TABLE_DYNAMIC_META */
 const TYPES_WITHOUT_PAGE = [31, 32, 62]
-/** The type, and two of the longest numbers. */
-const RECORD_START_BYTES = 11
+/** MLOG_REC_SEC_DELETE_MARK, and MLOG_REC_INSERT to MLOG_LIST_START_DELETE (`mtr0types.h`). */
+const changesRows = (type: number): boolean => type === 11 || (type >= 67 && type <= 76)
+/** The byte after the page number of those types: the delete mark, or the version of the index's description (`mtr0log.cc`). */
+const ROW_CHANGE_MARK = 1
+/** The type, two of the longest numbers, and that byte. */
+const RECORD_START_BYTES = 12
 
 /** The forms of a compressed number, by its first byte (`mach0data.ic`). Undo tablespaces have numbers just below 2^32. */
 const FORMS = [
@@ -55,14 +59,19 @@ function compressedNumber(log: Buffer, at: number): { readonly value: number; re
   return { value: base + (log.readUIntBE(at, bytes) % 2 ** bits), end: at + bytes }
 }
 
-/** The page of the first mini-transaction that starts in a block, unless its numbers may continue in the next block. */
-function firstPageOf(log: Buffer, block: number): PageId | undefined {
-  const start = log.readUInt16BE(block + BLOCK.firstRecord)
-  const end = Math.min(log.readUInt16BE(block + BLOCK.length), BLOCK.checksum)
-  if (start < BLOCK.records || start + RECORD_START_BYTES > end) return undefined
-  if (TYPES_WITHOUT_PAGE.includes(log[block + start]! & TYPE_MASK)) return undefined
-  const space = compressedNumber(log, block + start + 1)
-  return { space: space.value, page: compressedNumber(log, space.end).value }
+/** Skips records whose numbers may continue in the next block. */
+function pagesOfBlock(log: Buffer, block: number): PageId[] {
+  const first = block + log.readUInt16BE(block + BLOCK.firstRecord)
+  const end = block + Math.min(log.readUInt16BE(block + BLOCK.length), BLOCK.checksum)
+  const pages: PageId[] = []
+  for (let at = block + BLOCK.records; at + RECORD_START_BYTES <= end; at++) {
+    const type = log[at]! & TYPE_MASK
+    if (at === first ? TYPES_WITHOUT_PAGE.includes(type) : !changesRows(type)) continue
+    const space = compressedNumber(log, at + 1)
+    const page = compressedNumber(log, space.end)
+    if (at === first || log[page.end] === ROW_CHANGE_MARK) pages.push({ space: space.value, page: page.value })
+  }
+  return pages
 }
 
 interface LogFile {
@@ -93,10 +102,8 @@ export async function* sampleLog(files: DataFiles): AsyncIterable<LogPiece> {
       const pages: PageId[] = []
       let at = 0
       // A file that is reused has blocks with older numbers behind the end of the log.
-      for (; at + BLOCK_BYTES <= length && isBlockOf(log, at, lsn); at += BLOCK_BYTES, lsn += BLOCK_BYTES) {
-        const page = firstPageOf(log, at)
-        if (page !== undefined) pages.push(page)
-      }
+      for (; at + BLOCK_BYTES <= length && isBlockOf(log, at, lsn); at += BLOCK_BYTES, lsn += BLOCK_BYTES)
+        pages.push(...pagesOfBlock(log, at))
       yield { bytes: length, pages }
       if (at === 0 || at < length) return
     }

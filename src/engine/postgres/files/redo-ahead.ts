@@ -15,8 +15,6 @@ const PAGE_BYTES = 8192
 const WAL_FILE = /^([0-9A-F]{8})([0-9A-F]{8})([0-9A-F]{8})$/
 /** Reads double in size, as most WAL is short. */
 const WAL_READ_BYTES = { first: 128 << 10, most: 1 << 20 }
-/** Enough to keep the storage nodes busy. */
-const PENDING_BYTES_MAX = 768 << 10
 
 type ReadableFile = Pick<DataFile, 'read'>
 
@@ -67,7 +65,7 @@ export async function readAheadOfRecovery(files: DataFiles, bytesMax: number): P
           PAGE_BYTES,
         )
   })
-  await readRuns(runs, bytesMax, PENDING_BYTES_MAX)
+  await readRuns(runs, bytesMax)
 }
 
 /** All pages that were changed since the last checkpoint, which may not be in their files yet. */
