@@ -6,7 +6,7 @@ type Parameters = Readonly<Record<string, string>>
 
 const effective = (parameters: Parameters, options: SettingsOptions): ReadonlyMap<string, string> =>
   new Map([
-    ...serverSettings(options).map(({ name, value }) => [name, value] as const),
+    ...serverSettings(options, parameters).map(({ name, value }) => [name, value] as const),
     ...Object.entries(parameters),
     ...Object.entries(options.isReader ? READER_SETTINGS : {}),
   ])

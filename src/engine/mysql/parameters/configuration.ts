@@ -129,13 +129,14 @@ export function optionText(
   const { memoryBytes, role } = instance
   const isReader = role === 'reader'
   const isDisposable = isReader || instance.isDisposable === true
+  const series = seriesOf(instance.version)
   const lines = (values: Readonly<Record<string, string>>): string[] =>
     Object.entries(values).map(([name, value]) => optionLine(optionName(name.replaceAll('-', '_')), value))
   const withReason = ({ name, value, reason }: Setting): string => `# ${reason}\n${optionLine(name, value)}`
   return [
     '# Written at each start: changes are lost. Use the parameters of the cluster or of the instance.',
     '[mysqld]',
-    ...serverSettings({ memoryBytes, isReader, isDisposable, series: seriesOf(instance.version) }).map(withReason),
+    ...serverSettings({ memoryBytes, isReader, isDisposable, series }, parameters).map(withReason),
     '\n# Parameters.',
     ...lines(parameters),
     '\n# Settings of the instance, which win over parameters.',

@@ -4,6 +4,7 @@
  */
 import type { Setting } from '../../parameters/setting.ts'
 import type { Series } from '../versions/versions.ts'
+import { REDO_BYTES, REDO_CAPACITY, threadsFor } from './redo-capacity.ts'
 
 const MIB = 1 << 20
 
@@ -79,20 +80,23 @@ const AS_IN_AURORA: readonly (Setting & { readonly since: number })[] = [
   { name: 'explain_json_format_version', value: '1', since: 9, reason: 'tools read EXPLAIN FORMAT=JSON' },
 ]
 
-export const serverSettings = ({
-  memoryBytes,
-  isReader,
-  isDisposable = isReader,
-  series,
-}: SettingsOptions): readonly Setting[] => [
+export const serverSettings = (
+  { memoryBytes, isReader, isDisposable = isReader, series }: SettingsOptions,
+  parameters: Readonly<Record<string, string>> = {},
+): readonly Setting[] => [
   { name: 'innodb_buffer_pool_size', value: `${bufferPoolBytes(memoryBytes)}`, reason: 'three quarters of the memory' },
   { name: 'innodb_buffer_pool_dump_pct', value: '100', reason: 'a start loads all pages that the writer had' },
   { name: 'max_connections', value: `${connectionsMax(memoryBytes)}`, reason: 'follows from the memory' },
   ...(isDisposable ? forDisposable : forWriter),
   {
-    name: 'innodb_redo_log_capacity',
-    value: `${32 * MIB}`,
+    name: REDO_CAPACITY,
+    value: `${REDO_BYTES}`,
     reason: 'a recovery reads what has changed since the last checkpoint; a shorter log writes pages more often',
+  },
+  {
+    name: 'innodb_thread_concurrency',
+    value: `${isReader ? 0 : threadsFor(Number(parameters[REDO_CAPACITY]) || REDO_BYTES)}`,
+    reason: 'more writing threads could fill the redo log, and deadlock',
   },
   { name: 'innodb_log_buffer_size', value: `${4 * MIB}`, reason: 'a start fills it with zeros: 64 MiB take 0.2 s' },
   {
