@@ -58,7 +58,7 @@ const rateIn = (output: string): number => numberIn(output, /transactions:.*\(([
 
 export const halfLoad =
   ({ runMs, faultEveryMs, rows }: LoadSettings): Workload<SmallDiskCluster, object> =>
-  async ({ home, disk }, resources) => {
+  async ({ home, disk, engine }, resources) => {
     const sysbench = await findSysbench(console.log)
     const stopped = new AbortController()
     const samples: Sample[] = []
@@ -123,6 +123,9 @@ export const halfLoad =
         url = new URL(await proxyUrl(home, 'demo'))
         await writeTlsFiles(home, disk.folder)
         await queryUrl(url.href, `CREATE DATABASE ${DATABASE}`)
+        // The binary log is part of the volume's data, and by default grows for a day.
+        if (engine === 'mysql')
+          await queryUrl(url.href, "CALL mysql.rds_set_configuration('binlog retention hours', 1)")
         await run('prepare', { clients: 4 })
         const seconds = Math.min(CALIBRATION_SECONDS_MAX, Math.ceil(runMs / 10_000))
         rate = Math.ceil(rateIn(await run('run', { seconds })) / 2)
