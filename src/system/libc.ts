@@ -43,6 +43,7 @@ export const libc = ffi.dlopen('libc.so.6', {
   dup2: { return: 'i32', arguments: ['i32', 'i32'] },
   flock: { return: 'i32', arguments: ['i32', 'i32'] },
   fallocate: { return: 'i32', arguments: ['i32', 'i32', 'i64', 'i64'] },
+  lseek: { return: 'i64', arguments: ['i32', 'i64', 'i32'] },
   posix_fadvise: { return: 'i32', arguments: ['i32', 'i64', 'i64', 'i32'] },
   ioctl: { return: 'i32', arguments: ['i32', 'u64', 'u64'] },
   mount: { return: 'i32', arguments: ['pointer', 'pointer', 'pointer', 'u64', 'pointer'] },

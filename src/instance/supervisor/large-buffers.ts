@@ -4,7 +4,7 @@
  * alone, and the engine is charged for the large pages. This needs Linux 6.1, large pages enabled before the engine started,
  * and the right to advise other processes; otherwise nothing happens.
  */
-import { closeSync, readFileSync } from 'node:fs'
+import { closeSync, openSync, readFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { errno, libc, NativeBytes } from '../../system/libc.ts'
 
@@ -25,45 +25,59 @@ const PAUSE_MS_MIN = 5000
 const PAUSE_MS_MAX = 30_000
 
 const { EAGAIN, EBUSY, EINVAL, ENOMEM } = constants.errno
-/** The memory has not been used yet, or is in use at this moment. Trying costs a microsecond. */
+/** The memory has not been used yet, or is in use at this moment. */
 const RETRY_LATER = new Set([EINVAL, EAGAIN])
 /** No unfragmented memory is free, or the engine's cgroup is full. Searching costs more than a large page saves. */
 const NO_MEMORY = new Set([ENOMEM, EBUSY])
 
-/** Addresses of all possible large pages in the memory that a process shares with its children. */
-function largePageAddresses(pid: number, bytes: number): number[] {
+const SEEK_DATA = 3
+
+/** Opens the file behind a shared mapping. That needs more rights than advising its process. */
+function openMapping(pid: number, range: string): number | undefined {
+  try {
+    return openSync(`/proc/${pid}/map_files/${range}`, 'r')
+  } catch {
+    return undefined
+  }
+}
+
+/**
+ * Returns the addresses of possible large pages in the memory that a process shares with its children. It leaves out those that
+ * are known to be unused: the kernel would allocate and clear a large page for each before it refuses.
+ */
+export function usedAddresses(pid: number, bytes: number): number[] {
   const addresses: number[] = []
-  for (const [, start = '', end = ''] of readFileSync(`/proc/${pid}/maps`, 'latin1').matchAll(
-    /^(\w+)-(\w+) rw-s .* \/dev\/zero \(deleted\)$/gm,
-  )) {
-    const last = Number.parseInt(end, 16) - bytes
-    for (let at = Math.ceil(Number.parseInt(start, 16) / bytes) * bytes; at <= last; at += bytes) addresses.push(at)
+  const maps = readFileSync(`/proc/${pid}/maps`, 'latin1')
+  for (const [, from = '', to = ''] of maps.matchAll(/^(\w+)-(\w+) rw-s 0+ .* \/dev\/zero \(deleted\)$/gm)) {
+    const [start, end] = [Number.parseInt(from, 16), Number.parseInt(to, 16)]
+    const fd = openMapping(pid, `${from}-${to}`)
+    for (let at = Math.ceil(start / bytes) * bytes; ; at += bytes) {
+      const offset = fd === undefined ? at - start : Number(libc.lseek(fd, BigInt(at - start), SEEK_DATA))
+      at = Math.floor((start + offset) / bytes) * bytes
+      if (offset < 0 || at + bytes > end) break
+      addresses.push(at)
+    }
+    if (fd !== undefined) closeSync(fd)
   }
   return addresses
 }
 
 export class LargeBuffers {
+  readonly #pid: number
   readonly #pidfd: number
   /** The argument of the system call, a `struct iovec`: address and length. */
   readonly #range = new NativeBytes(16)
   /** Addresses to try in this round. */
   #current: number[] = []
-  /** Addresses to try again in the next round. */
-  #next: number[] = []
+  readonly #large = new Set<number>()
   #pauseMs = PAUSE_MS_MIN
-  #timer: NodeJS.Timeout | undefined
+  #timer: NodeJS.Timeout
 
   /** @param pid the main process of an engine, which has created the shared memory */
   constructor(pid: number) {
+    this.#pid = pid
     this.#pidfd = libc.syscall(PIDFD_OPEN, BigInt(pid), 0n, 0n, 0n, 0n)
-    try {
-      const bytes = Number(readFileSync(LARGE_PAGE_FILE, 'latin1'))
-      this.#current = largePageAddresses(pid, bytes)
-      this.#range.view.setBigUint64(8, BigInt(bytes), true)
-      this.#schedule(FIRST_ROUND_AFTER_MS)
-    } catch {
-      // The kernel has no large pages, or the engine has just ended.
-    }
+    this.#timer = setTimeout(() => this.#beginRound(), FIRST_ROUND_AFTER_MS).unref()
   }
 
   stop(): void {
@@ -71,28 +85,35 @@ export class LargeBuffers {
     if (this.#pidfd >= 0) closeSync(this.#pidfd)
   }
 
-  #schedule(ms: number): void {
-    this.#timer = setTimeout(() => this.#work(), ms).unref()
+  #beginRound(): void {
+    try {
+      const bytes = Number(readFileSync(LARGE_PAGE_FILE, 'latin1'))
+      this.#current = usedAddresses(this.#pid, bytes).filter((address) => !this.#large.has(address))
+      this.#range.view.setBigUint64(8, BigInt(bytes), true)
+    } catch {
+      // The kernel has no large pages, or the engine has ended.
+      return
+    }
+    this.#work()
   }
 
   #work(): void {
     const endMs = performance.now() + WORK_MS
     for (let address = this.#current.pop(); address !== undefined; address = this.#current.pop()) {
       const failure = this.#makeLarge(address)
-      if (failure === 0) this.#pauseMs = PAUSE_MS_MIN
-      else this.#next.push(address)
+      if (failure === 0) {
+        this.#large.add(address)
+        this.#pauseMs = PAUSE_MS_MIN
+      }
       if (NO_MEMORY.has(failure)) break
       // The engine has ended, or we have no right to advise it.
       if (failure !== 0 && !RETRY_LATER.has(failure)) return
       if (performance.now() >= endMs) {
-        this.#schedule(REST_MS)
+        this.#timer = setTimeout(() => this.#work(), REST_MS).unref()
         return
       }
     }
-    this.#current = this.#current.concat(this.#next)
-    this.#next = []
-    if (this.#current.length === 0) return
-    this.#schedule(this.#pauseMs)
+    this.#timer = setTimeout(() => this.#beginRound(), this.#pauseMs).unref()
     this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX)
   }
 
