@@ -304,6 +304,13 @@ describe("Aurora's SQL in MySQL", { skip: problem ?? false }, () => {
     assert.equal(await mysql.run(history), '0\tNULL')
   })
 
+  it('does not count its own checks as aborted clients', async () => {
+    const aborted = () => mysql.run("SHOW GLOBAL STATUS LIKE 'Aborted_clients'")
+    const before = await aborted()
+    await pause(2 * WATCHED_MS)
+    assert.equal(await aborted(), before)
+  })
+
   it('reports metrics of Aurora MySQL', async () => {
     const startedMs = Date.now()
     const activity = await until('the counters are read again', () => {

@@ -89,7 +89,7 @@ export async function withSession<T>(
       return use((statement) => session.query(statement))
     })
   } finally {
-    session.close()
+    session.quit()
   }
 }
 
@@ -121,7 +121,7 @@ export class KeptSession {
   }
 
   close(): void {
-    this.#session?.close()
+    this.#session?.quit()
     this.#session = undefined
   }
 }
