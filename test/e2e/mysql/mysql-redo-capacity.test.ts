@@ -10,6 +10,7 @@ import { REDO_CAPACITY } from '../../../src/engine/mysql/parameters/redo-capacit
 import { serverSettings } from '../../../src/engine/mysql/parameters/settings.ts'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
 import { PlainMysql } from '../../support/engines/plain-mysql.ts'
+import { until } from '../../support/harness/waiting.ts'
 
 const MIB = 1 << 20
 const WRITER = { memoryBytes: 1024 * MIB, isReader: false }
@@ -24,6 +25,7 @@ describe("the redo log of MySQL's writer", { skip: (await mysqlProblem()) ?? fal
     const ofInnodb = serverSettings(WRITER).filter(({ name }) => name.startsWith('innodb_'))
     const settings = { ...Object.fromEntries(ofInnodb.map(({ name, value }) => [name, value])), max_connections: '500' }
     server = await PlainMysql.start({ folder, memoryMib: 1024, address, port: 13_309, serverId: 1, settings })
+    await server.query((query) => query('CREATE DATABASE shop'))
   })
   after(async () => {
     await server?.stop()
@@ -31,10 +33,9 @@ describe("the redo log of MySQL's writer", { skip: (await mysqlProblem()) ?? fal
   })
 
   it('does not deadlock when hundreds of sessions write large values', async () => {
-    await server.query(async (query) => {
-      await query('CREATE DATABASE shop')
-      await query('CREATE TABLE shop.photos (id serial, hash varbinary(700), content longblob, KEY (hash))')
-    })
+    await server.query((query) =>
+      query('CREATE TABLE shop.photos (id serial, hash varbinary(700), content longblob, KEY (hash))'),
+    )
     const insert = 'INSERT INTO shop.photos (hash, content) VALUES (RANDOM_BYTES(700), REPEAT(RANDOM_BYTES(1000), 300))'
     const all = Promise.withResolvers<void>()
     let connected = 0
@@ -48,6 +49,18 @@ describe("the redo log of MySQL's writer", { skip: (await mysqlProblem()) ?? fal
     const [row] = await server.query((query) => query('SELECT COUNT(*) AS count FROM shop.photos'))
     assert.equal(Number(row?.count), SESSIONS * ROWS)
   })
+
+  it('admits the holder of a row lock, however many sessions wait for it', () =>
+    server.query(async (query) => {
+      const count = 'UPDATE shop.visits SET count = count + 1'
+      for (const each of ['CREATE TABLE shop.visits SELECT 0 AS count', 'BEGIN', count]) await query(each)
+      const others = Promise.all(Array.from({ length: SESSIONS }, () => server.query((own) => own(count))))
+      const waiting = async () => (await query("SHOW GLOBAL STATUS LIKE 'Innodb_row_lock_current_waits'"))[0]?.Value
+      await until('all sessions wait', async () => Number(await waiting()) > 0.9 * SESSIONS)
+      for (const each of [count, 'COMMIT']) await query(each)
+      await others
+      assert.equal(Number((await query('SELECT count FROM shop.visits'))[0]?.count), SESSIONS + 2)
+    }))
 
   it('has room for its threads at each size that a parameter sets', () =>
     server.query(async (query) => {
