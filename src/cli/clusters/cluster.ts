@@ -14,6 +14,7 @@ import type { ClusterStatus } from '../../region/status/region-status.ts'
 import { parseBytes } from '../../system/text/size-text.ts'
 import { UsageError, UserError } from '../../system/user-error.ts'
 import {
+  findSnapshot,
   waitForClusterDeletion,
   waitForClusterStatus,
   waitForInstanceDeletion,
@@ -268,6 +269,9 @@ async function remove(home: Home, { values, positionals }: Input['delete']): Pro
       throw new UserError(
         `${name} is the primary cluster of ${cluster.GlobalClusterIdentifier}: switch over, or remove the secondary clusters first`,
       )
+    // The API would refuse it only after the instances have been deleted.
+    if (snapshot && (await findSnapshot(rds, snapshot)))
+      throw new UserError(`snapshot ${snapshot} already exists: choose another name for the final snapshot`)
     if (!cluster.DeletionProtection)
       // The writer last, so that no reader is promoted.
       for (const DBInstanceIdentifier of writerLast(cluster, names))
