@@ -72,4 +72,15 @@ describe("the redo log of MySQL's writer", { skip: (await mysqlProblem()) ?? fal
         before = after
       }
     }))
+
+  it('grows for the threads that a parameter admits', () =>
+    server.query(async (query) => {
+      let before: Record<string, string> = { [REDO_CAPACITY]: `${256 * MIB}` }
+      for (const threads of [0, 8, 192, 193, 256, 512, 1000]) {
+        const after = { innodb_thread_concurrency: `${threads}` }
+        for (const statement of changedSettings(before, after, WRITER)) await query(statement)
+        assert.deepEqual(await query('SHOW WARNINGS'), [], `${threads} threads`)
+        before = after
+      }
+    }))
 })

@@ -8,6 +8,7 @@
 const MIB = 1 << 20
 
 export const REDO_CAPACITY = 'innodb_redo_log_capacity'
+export const THREAD_CONCURRENCY = 'innodb_thread_concurrency'
 export const REDO_BYTES = 32 * MIB
 
 /** A server whose reserve exceeds half of the usable log does not start. These stay just below that. */
@@ -15,3 +16,7 @@ const THREADS = { perMib: 6.5, ofServer: 16, max: 1000 }
 
 export const threadsFor = (redoBytes: number): number =>
   Math.min(Math.floor(Math.floor(redoBytes / MIB) * THREADS.perMib) - THREADS.ofServer, THREADS.max)
+
+/** Returns the default size, or a larger one if these threads need it. */
+export const redoBytesFor = (threads: number): number =>
+  Math.max(Math.ceil((threads + THREADS.ofServer) / THREADS.perMib) * MIB, REDO_BYTES)

@@ -4,7 +4,7 @@
  */
 import type { Setting } from '../../parameters/setting.ts'
 import type { Series } from '../versions/versions.ts'
-import { REDO_BYTES, REDO_CAPACITY, threadsFor } from './redo-capacity.ts'
+import { REDO_BYTES, REDO_CAPACITY, redoBytesFor, THREAD_CONCURRENCY, threadsFor } from './redo-capacity.ts'
 
 const MIB = 1 << 20
 
@@ -90,11 +90,11 @@ export const serverSettings = (
   ...(isDisposable ? forDisposable : forWriter),
   {
     name: REDO_CAPACITY,
-    value: `${REDO_BYTES}`,
+    value: `${redoBytesFor(Number(parameters[THREAD_CONCURRENCY]) || 0)}`,
     reason: 'a recovery reads what has changed since the last checkpoint; a shorter log writes pages more often',
   },
   {
-    name: 'innodb_thread_concurrency',
+    name: THREAD_CONCURRENCY,
     value: `${isReader ? 0 : threadsFor(Number(parameters[REDO_CAPACITY]) || REDO_BYTES)}`,
     reason: 'more writing threads could fill the redo log, and deadlock',
   },
