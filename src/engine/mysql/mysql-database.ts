@@ -58,6 +58,7 @@ import { AccountWatch } from './supervision/account-watch.ts'
 import { ActivityWatch } from './supervision/activity-watch.ts'
 import { BufferPool, PAGE_BYTES, saveHotPages } from './supervision/buffer-pool.ts'
 import { ProgramWatch } from './supervision/program-watch.ts'
+import { RedoWatch } from './supervision/redo-watch.ts'
 import { ServerAccess } from './supervision/server-access.ts'
 import { NO_FIGURES, type ServerFigures, ServerWatch, StartWatch } from './supervision/server-watch.ts'
 import { TemporaryLimit } from './supervision/temporary-limit.ts'
@@ -73,6 +74,7 @@ const CHANGE_DEADLINE_MS = 30_000
 interface Watches {
   readonly server: ServerWatch
   readonly activity: ActivityWatch
+  readonly redo: RedoWatch
   readonly programs: ProgramWatch
   readonly logs: LogRotation
   readonly temporaryFiles: TemporaryLimit
@@ -232,6 +234,7 @@ export class MysqlDatabase implements DatabaseEngine {
     this.#running = {
       server: new ServerWatch(run, this.#isReader, (figures) => this.#receive(figures)),
       activity: new ActivityWatch(run, this.#isReader),
+      redo: new RedoWatch({ runFolder: run, hasClients: () => this.#figures.connections !== 0 }, this.#onError),
       programs: new ProgramWatch(run, this.#onError),
       logs: new LogRotation(logs, run, (what, error) => this.#events.onError(what, error)),
       temporaryFiles: new TemporaryLimit(

@@ -20,12 +20,7 @@ import { whenWeEnd } from '../harness/child-processes.ts'
 import { engineHome } from './postgres-instance.ts'
 
 /** Settings of Borealis that only suit its storage: here the defaults of MySQL apply. */
-const FOR_VOLUMES = [
-  'innodb_redo_log_capacity',
-  'innodb_thread_concurrency',
-  'innodb_log_write_ahead_size',
-  'max_binlog_size',
-]
+const FOR_VOLUMES = ['innodb_redo_log_capacity', 'innodb_log_write_ahead_size', 'max_binlog_size']
 const SESSION_MS_MAX = 60_000
 
 export interface PlainMysqlOptions {

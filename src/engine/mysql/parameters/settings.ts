@@ -4,7 +4,7 @@
  */
 import type { Setting } from '../../parameters/setting.ts'
 import type { Series } from '../versions/versions.ts'
-import { REDO_BYTES, REDO_CAPACITY, redoBytesFor, THREAD_CONCURRENCY, threadsFor } from './redo-capacity.ts'
+import { REDO_CAPACITY, redoBytesFor, THREAD_CONCURRENCY } from './redo-capacity.ts'
 
 const MIB = 1 << 20
 
@@ -92,11 +92,6 @@ export const serverSettings = (
     name: REDO_CAPACITY,
     value: `${redoBytesFor(Number(parameters[THREAD_CONCURRENCY]) || 0)}`,
     reason: 'a recovery reads what has changed since the last checkpoint; a shorter log writes pages more often',
-  },
-  {
-    name: THREAD_CONCURRENCY,
-    value: `${isReader ? 0 : threadsFor(Number(parameters[REDO_CAPACITY]) || REDO_BYTES)}`,
-    reason: 'more writing threads could fill the redo log, and deadlock',
   },
   { name: 'innodb_log_buffer_size', value: `${4 * MIB}`, reason: 'a start fills it with zeros: 64 MiB take 0.2 s' },
   {
