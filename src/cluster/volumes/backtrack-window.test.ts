@@ -3,9 +3,8 @@ import { describe, it } from 'node:test'
 import { clusterRecord } from '../../../test/support/fakes/cluster-records.ts'
 import { openNew, put, writeDurably } from '../../../test/support/storage/blocks.ts'
 import { LocalFleet } from '../../../test/support/storage/local-fleet.ts'
-import { lsn } from '../../protocol/lsn.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
-import { backtrackWindowEvent, countChangeRecords, logBytes } from './backtrack-window.ts'
+import { backtrackWindowEvent, countChangeRecords, logBytesSince } from './backtrack-window.ts'
 import { historyStartMs, withLongerHistory } from './history-retention.ts'
 
 const HOUR_MS = 3_600_000
@@ -41,9 +40,6 @@ describe('a backtrack window', () => {
   })
 
   it('counts the log of all its volumes, but no LSNs that were skipped', async () => {
-    const skipped = [{ epoch: 1, from: lsn(50), to: lsn(150) }]
-    assert.equal(logBytes(lsn(0), lsn(200), skipped), 100)
-    assert.equal(logBytes(lsn(100), lsn(120), skipped), 0)
     using fleet = await LocalFleet.start()
     const { volumes } = fleet.client()
     const writer = await openNew(fleet)
@@ -55,5 +51,20 @@ describe('a backtrack window', () => {
     const branch = await volumes.branch(volume)
     const both = cluster(1, { volume: branch, formerVolumes: [{ volume, untilMs: NOW_MS }] })
     assert.deepEqual(await countChangeRecords(volumes, both, NOW_MS), one)
+  })
+
+  it('counts the log of a volume that was opened twice without a write', async () => {
+    using fleet = await LocalFleet.start()
+    const { volumes } = fleet.client()
+    const source = await openNew(fleet)
+    await writeDurably(source, put(1, 1))
+    await fleet.announced()
+    const volume = await volumes.branch(source.volume.volume)
+    ;(await volumes.open(volume)).close()
+    const writer = await volumes.open(volume)
+    for (let i = 0; i < 20; i++) await writeDurably(writer, put(i, i))
+    await fleet.announced()
+    const bytes = await logBytesSince(volumes, cluster(1, { volume }), 0)
+    assert(bytes > 0 && bytes < 100_000, `${bytes}`)
   })
 })

@@ -1,7 +1,7 @@
 /** How much of a cluster's backtrack window exists, and how much log that is. */
 import { VolumeError } from '../../protocol/errors.ts'
-import { type Lsn, maxLsn, minLsn, type VolumeId } from '../../protocol/lsn.ts'
-import type { Truncation } from '../../protocol/truncation.ts'
+import { type Lsn, maxLsn, type VolumeId } from '../../protocol/lsn.ts'
+import { bytesBetween } from '../../protocol/truncation.ts'
 import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
 import type { EventKind } from '../../records/events/event-catalog.ts'
 import type { Volumes } from '../../volume/volumes.ts'
@@ -27,12 +27,6 @@ const RECORD_BYTES = 1024
 /** The period of AWS's metric. */
 const CREATION_MS = 300_000
 
-/** The log between two LSNs, without ranges that no writer has used. */
-export function logBytes(from: Lsn, to: Lsn, truncations: readonly Truncation[]): number {
-  const unused = truncations.map((each) => Math.max(0, minLsn(each.to, to) - maxLsn(each.from, from)))
-  return Math.max(0, to - from) - unused.reduce((sum, bytes) => sum + bytes, 0)
-}
-
 async function startIn(volumes: Volumes, id: VolumeId, timeMs: number): Promise<Lsn> {
   const { base, cutoff } = await volumes.get(id)
   const first = maxLsn(base, cutoff)
@@ -50,7 +44,8 @@ export async function logBytesSince(volumes: Volumes, cluster: ClusterRecord, si
   let bytes = 0
   for (const id of volumesOf(cluster)) {
     const start = await startIn(volumes, id, sinceMs)
-    bytes += logBytes(start, await volumes.head(id), (await volumes.get(id)).truncations)
+    const head = await volumes.head(id)
+    bytes += bytesBetween((await volumes.get(id)).truncations, start, head)
   }
   return bytes
 }
