@@ -441,7 +441,9 @@ export class PostgresDatabase implements DatabaseEngine {
     // The checkpoint after a recovery must fit into the reserve of a full disk.
     if ('max_wal_size' in this.#parameters() || this.#space.isShort || this.global.isMember) return false
     const readers = this.#members.filter(({ role }) => role === 'reader')
-    return readers.length === 0 || (!needsRestart && readers.some((each) => each.isSuccessor && each.isPromotable))
+    if (readers.length === 0) return true
+    const { isPromotable = false, lagMs = null } = readers.find((each) => each.isSuccessor) ?? {}
+    return !needsRestart && isPromotable && lagMs !== null && lagMs < REPLAY_MS_MAX
   }
 
   async #startServer(writable: Promise<void> | undefined): Promise<void> {

@@ -90,6 +90,15 @@ describe('the checkpoint distance', { skip: whyNoMount() ?? false }, () => {
     await select("pg_drop_replication_slot('feed')")
   })
 
+  it('is short while the reader lags too far to be promoted in place', async () => {
+    const { reader } = await cluster.instances()
+    await writeUntil('the distance has grown', async () => (await walSizeMib()) > 8)
+    await cluster.query(reader, 'SELECT pg_wal_replay_pause()')
+    await writeUntil('the shortest distance', async () => (await walSizeMib()) === 8)
+    assert.equal((await cluster.instances()).reader.enginePid, reader.enginePid)
+    await cluster.query(reader, 'SELECT pg_wal_replay_resume()')
+  })
+
   it('does not keep the reader from being promoted in place', async () => {
     const { writer, reader } = await cluster.instances()
     await writeUntil('a long replay', hasLongReplay)
