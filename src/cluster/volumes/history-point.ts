@@ -2,7 +2,7 @@
 import type { Ancestor } from '../../protocol/calls.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import { type Lsn, lsn, type VolumeId } from '../../protocol/lsn.ts'
-import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
+import type { ClusterRecord, TimeRange } from '../../records/clusters/cluster-records.ts'
 import { UsageError, UserError } from '../../system/user-error.ts'
 import type { VolumeView } from '../../volume/reading/volume-view.ts'
 import type { Volumes } from '../../volume/volumes.ts'
@@ -12,6 +12,8 @@ import { parseTime } from './history-time.ts'
 export type HistorySource = Pick<ClusterRecord, 'name' | 'volume' | 'formerVolumes' | 'storedHistory'> & {
   /** `historyStartMs`, from which on one of these volumes was in use. */
   readonly startMs?: number
+  /** The times for which a restore asks a backup store. Unlike `storedHistory`, they need not adjoin the volumes' history. */
+  readonly backups?: readonly TimeRange[]
 }
 
 /**
@@ -117,6 +119,20 @@ const pointText = (point: HistoryPoint): string => ('lsn' in point ? `LSN ${poin
 export const onlyInStoreText = (name: string, timeMs: number): string =>
   `only the backup store has ${name} at ${timeText(timeMs)}: restore it with borealis cluster branch ${name} NEW --at ${timeText(timeMs)}`
 
+function tooOldText(source: HistorySource, point: HistoryPoint, cutoff: Lsn): string {
+  const { name, startMs, backups = [], storedHistory: stored } = source
+  const timeMs = 'timeMs' in point ? point.timeMs : undefined
+  if (timeMs !== undefined && backups.some(({ fromMs, untilMs }) => fromMs <= timeMs && timeMs <= untilMs))
+    return onlyInStoreText(name, timeMs)
+  const laterLsn = cutoff === 0 ? 'a later point' : `a point from LSN ${cutoff} on`
+  const isBeforeStart = timeMs !== undefined && startMs !== undefined && timeMs < startMs
+  const kept = isBeforeStart ? `a time from ${timeText(startMs)} on` : laterLsn
+  const isBeforeStored = stored !== undefined && (timeMs ?? 0) < stored.fromMs
+  const times = isBeforeStored ? `, or restore a time from ${timeText(stored.fromMs)} on` : ''
+  const hint = 'lsn' in point ? unixTimeHint(point.lsn) : ''
+  return `${name} has no history as early as ${pointText(point)}: choose ${kept}${times}${hint}`
+}
+
 /** Whether `openHistoryView` has failed because the point is no longer kept. */
 export const isTooOld = (error: unknown): boolean =>
   error instanceof UserError && error.cause instanceof VolumeError && error.cause.code === 'ReadPointTooOld'
@@ -131,7 +147,7 @@ export async function openHistoryView(
   source: HistorySource,
   point: HistoryPoint | undefined,
 ): Promise<VolumeView> {
-  const { name, volume, storedHistory: stored } = source
+  const { name, volume } = source
   try {
     const { volume: ancestor, lsn: at } = await locate(volumes, source, point)
     return await volumes.view(ancestor, at, { isFixed: true })
@@ -144,17 +160,8 @@ export async function openHistoryView(
           cause: error,
         },
       )
-    if (error.code === 'ReadPointTooOld') {
-      if ('timeMs' in point && stored !== undefined && stored.fromMs <= point.timeMs && point.timeMs <= stored.untilMs)
-        throw new UserError(onlyInStoreText(name, point.timeMs), { cause: error })
-      const { cutoff } = await volumes.get(volume)
-      const kept = cutoff === 0 ? 'a later point' : `a point from LSN ${cutoff} on`
-      const times = stored === undefined ? '' : `, or restore a time from ${timeText(stored.fromMs)} on`
-      const hint = 'lsn' in point ? unixTimeHint(point.lsn) : ''
-      throw new UserError(`${name} has no history as early as ${pointText(point)}: choose ${kept}${times}${hint}`, {
-        cause: error,
-      })
-    }
+    if (error.code === 'ReadPointTooOld')
+      throw new UserError(tooOldText(source, point, (await volumes.get(volume)).cutoff), { cause: error })
     throw error
   }
 }

@@ -7,6 +7,7 @@ import { ControlPlaneError } from '../../records/control-plane-error.ts'
 import { UserError } from '../../system/user-error.ts'
 import type { VolumeView } from '../../volume/reading/volume-view.ts'
 import type { Volumes } from '../../volume/volumes.ts'
+import { unexpiredRange } from '../decisions/stored-history.ts'
 import { earlierVersion, type HistoryPoint, isTooOld, openHistoryView } from './history-point.ts'
 import { historyStartMs } from './history-retention.ts'
 
@@ -29,10 +30,15 @@ export async function withHistoryPoint<T>(
   const { name, engine, resourceId, keyProblem, volume, formerVolumes = [] } = source
   if (keyProblem !== undefined) throw new UserError(`${name} cannot be decrypted: ${keyProblem.reason}`)
   const startMs = historyStartMs(source, Date.now())
+  const storedHistory = unexpiredRange(source, Date.now())
   let view: VolumeView
   try {
-    // Without `storedHistory`, as its errors must not advise the restore that has just failed.
-    view = await openHistoryView(volumes, { name, volume, formerVolumes, startMs }, at)
+    // Without `backups`, as its errors must not advise the restore that has just failed.
+    view = await openHistoryView(
+      volumes,
+      { name, volume, formerVolumes, startMs, ...(storedHistory && { storedHistory }) },
+      at,
+    )
   } catch (error) {
     const stored = isTooOld(error) && at !== undefined && 'timeMs' in at ? await findStored?.(at.timeMs) : undefined
     if (stored === undefined) throw error

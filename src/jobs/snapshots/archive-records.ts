@@ -3,9 +3,9 @@ import type { DatabaseSync } from 'node:sqlite'
 import type { ArchivePoint } from '../../backup/archive/archive-objects.ts'
 import type { VolumeId } from '../../protocol/lsn.ts'
 import { type Owned, ownedBy } from '../../records/accounts/owner.ts'
-import type { FormerVolume } from '../../records/clusters/cluster-records.ts'
+import type { FormerVolume, TimeRange } from '../../records/clusters/cluster-records.ts'
 import { readBackup, sealBackup } from '../../records/sealing/secret-texts.ts'
-import { statement } from '../../system/files/sqlite-statements.ts'
+import { hasTable, statement } from '../../system/files/sqlite-statements.ts'
 import { parseJson } from '../../system/text/json-fields.ts'
 import { RowCache } from './row-cache.ts'
 import type { SnapshotCluster } from './snapshot.ts'
@@ -86,7 +86,7 @@ export const archiveRecords = (database: DatabaseSync): ArchiveRecord[] =>
     .map((row) => parse(database, row))
 
 /** The fields by which periodic work selects archives. They take a fraction of the memory of whole records. */
-export interface ArchiveSummary extends Pick<ArchiveRecord, 'volume' | 'store' | 'latestMs'> {
+export interface ArchiveSummary extends Pick<ArchiveRecord, 'volume' | 'store' | 'earliestMs' | 'latestMs'> {
   readonly is: ArchiveState['is']
   /** The name and the resource id of the cluster. */
   readonly name: string
@@ -106,13 +106,24 @@ const summaries = new RowCache<ArchiveSummary>({
       database,
       `SELECT volume, store, record ->> '$.state.is' AS "is", record ->> '$.cluster.name' AS name,
          record ->> '$.cluster.resourceId' AS resourceId, record ->> '$.base.id' AS baseId,
-         record ->> '$.wantedBase.id' AS wantedBaseId, record ->> '$.checkedMs' AS checkedMs, record ->> '$.latestMs' AS latestMs
+         record ->> '$.wantedBase.id' AS wantedBaseId, record ->> '$.checkedMs' AS checkedMs,
+         record ->> '$.earliestMs' AS earliestMs, record ->> '$.latestMs' AS latestMs
        FROM archive WHERE volume = ? AND store = ?`,
     ).get(Number.parseInt(key, 10), key.slice(key.indexOf(' ') + 1)) as ArchiveSummary | undefined,
   compare: (a, b) => a.volume - b.volume || (a.store < b.store ? -1 : 1),
 })
 
 export const archiveSummaries = (database: DatabaseSync): readonly ArchiveSummary[] => summaries.rows(database)
+
+/** Returns the first and last times of a cluster's continuous backups, in all stores. Each may have gaps. */
+export const archivedTimes = (database: DatabaseSync, clusterId: string): TimeRange[] =>
+  // Commands also read the database of a region that has not created the table yet.
+  (hasTable(database, 'archive') ? archiveSummaries(database) : []).flatMap(
+    ({ resourceId, is, earliestMs, latestMs }) =>
+      resourceId !== clusterId || is === 'deleting' || earliestMs === null || latestMs === null
+        ? []
+        : { fromMs: earliestMs, untilMs: latestMs },
+  )
 
 export function archiveRecord(database: DatabaseSync, volume: VolumeId, store: string): ArchiveRecord | undefined {
   const row = statement(database, 'SELECT record FROM archive WHERE volume = ? AND store = ?').get(volume, store)

@@ -58,13 +58,15 @@ const QUERIES = {
   },
 
   /** @returns null when there is no such cluster */
-  history(store: ControlStore, name: string | null): HistorySource | null {
+  async history(store: ControlStore, name: string | null): Promise<HistorySource | null> {
+    const { archivedTimes } = await import('../../jobs/snapshots/archive-records.ts')
     const cluster = store.cluster(name ?? '')
     if (cluster === undefined) return null
     const { volume, formerVolumes = [] } = cluster
     const storedHistory = unexpiredRange(cluster, Date.now())
     const startMs = historyStartMs(cluster, Date.now())
-    return { name: cluster.name, volume, formerVolumes, startMs, ...(storedHistory && { storedHistory }) }
+    const backups = archivedTimes(store.database, cluster.resourceId)
+    return { name: cluster.name, volume, formerVolumes, startMs, backups, ...(storedHistory && { storedHistory }) }
   },
 
   /** The authorities of the database servers in paired regions, in PEM. */
