@@ -119,6 +119,7 @@ export class RegionMaintenance {
       // A copy would wait for a silent host, and keep the former volumes of other clusters waiting too.
       canCopy: () => storage.report.space?.level === 'ample' && !options.storageNodes.hasAbsentCopies,
       isScarce: () => isScarce(storage.report.space?.level ?? 'ample'),
+      hasBackup: (volume) => control.archives.history.hasBackup(volume),
       say: (line) => this.#stopped.signal.aborted || say(line),
     })
   }

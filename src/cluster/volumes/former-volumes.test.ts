@@ -90,4 +90,28 @@ describe('volumes from before backtracks', () => {
     assert.deepEqual([await valueIn(writer, 5), await valueIn(writer, 6)], [7, 9])
     store.close()
   })
+
+  it('stay after a trim while any store has their backup, unless space is scarce', async () => {
+    using fleet = await LocalFleet.start()
+    const { volumes } = fleet.client()
+    const first = (await openNew(fleet)).volume.volume
+    await volumes.retire(first)
+    const formerVolumes = [{ volume: first, untilMs: Date.now() - 60_000 }]
+    const store = ControlStore.open(':memory:')
+    // It has no `storedHistory`, as the region runs with another store.
+    store.putCluster(clusterRecord({ volume: await volumes.branch(first), formerVolumes, pastSinceMs: Date.now() }))
+    const countLeft = async (isScarce: boolean) => {
+      const state = { canCopy: () => true, isScarce: () => isScarce, hasBackup: () => true }
+      await new FormerVolumes({
+        store,
+        volumes,
+        releaseVolume: async () => true,
+        say: assert.fail,
+        ...state,
+      }).removeUnused()
+      return store.cluster('demo')?.formerVolumes?.length
+    }
+    assert.deepEqual([await countLeft(false), await countLeft(true)], [1, 0])
+    store.close()
+  })
 })

@@ -12,7 +12,6 @@ import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { Volumes } from '../../volume/volumes.ts'
 import { currentBacktrack } from '../decisions/backtrack.ts'
-import { restorableSinceMs } from '../decisions/stored-history.ts'
 import { historyStartMs } from './history-retention.ts'
 import { detachVolume, removeVolume } from './volume-removal.ts'
 
@@ -63,6 +62,8 @@ export interface FormerVolumesDependencies {
   canCopy(): boolean
   /** Whether history is being shortened to free space. Default: no. */
   isScarce?(): boolean
+  /** Whether any store has a continuous backup of the volume. Default: no. */
+  hasBackup?(volume: VolumeId): boolean
   readonly say: (line: string) => void
 }
 
@@ -93,7 +94,7 @@ export class FormerVolumes {
 
   /** @returns whether there may be more to do */
   async #takeStep(name: string): Promise<boolean> {
-    const { store, volumes, releaseVolume, canCopy, isScarce } = this.#dependencies
+    const { store, volumes, releaseVolume, canCopy, isScarce, hasBackup } = this.#dependencies
     const cluster = store.cluster(name)
     const { formerVolumes = [] } = cluster ?? {}
     if (
@@ -105,8 +106,9 @@ export class FormerVolumes {
       return false
     const states = await Promise.all(formerVolumes.map((each) => this.#stateOf(each)))
     // A trimmed volume still has the times between its last change and its replacement, which its backup lacks.
-    const kept = isScarce?.() ? cluster : { ...cluster, pastSinceMs: restorableSinceMs(cluster) }
-    const startMs = historyStartMs(kept, Date.now())
+    // That backup may be in a store to which the region will return.
+    const completesBackup = !isScarce?.() && formerVolumes.some(({ volume }) => hasBackup?.(volume))
+    const startMs = historyStartMs(completesBackup ? { ...cluster, pastSinceMs: 0 } : cluster, Date.now())
     const step = planFormerVolumes(states, await this.#countAncestors(cluster), startMs, canCopy())
     if (step === undefined) return false
     if (step.do === 'detach') {

@@ -38,6 +38,13 @@ export class ArchivedHistory implements HistoryBackups {
     return this.#dependencies.stores.isConfigured
   }
 
+  /** Whether any store has a continuous backup of the volume. */
+  hasBackup(volume: VolumeId): boolean {
+    return archiveSummaries(this.#dependencies.store.database).some(
+      (each) => each.volume === volume && each.is !== 'deleting' && each.earliestMs !== null,
+    )
+  }
+
   #record(volume: VolumeId, location = this.#dependencies.stores.current): ArchiveRecord | undefined {
     const record = archiveRecord(this.#dependencies.store.database, volume, location)
     return record?.state.is === 'deleting' ? undefined : record
