@@ -6,6 +6,7 @@ import { restoreVolume } from '../jobs/verification/restored-copy.ts'
 import { ownedBy } from '../records/accounts/owner.ts'
 import type { BranchPoint, ClusterRecord } from '../records/clusters/cluster-records.ts'
 import { inheritedFrom, withVersion } from '../records/clusters/inherited.ts'
+import { storedDataOf } from '../records/clusters/new-records.ts'
 import { HISTORY_BUDGET_BYTES, type HistoryBudget } from '../records/settings/cluster-settings.ts'
 import { defaultClusterSettings } from '../records/settings/defaults.ts'
 import { sizeText } from '../system/text/size-text.ts'
@@ -57,7 +58,8 @@ export async function restoreState(
   const spec = { ...inheritedFrom(source), ...ownedBy(source.account), name, settings, storageKey, zones: null }
   control.createClusterFrom(withVersion({ ...spec, isTemporary: true as const }, point), point)
   try {
-    const { volume } = await restoreVolume({ store: control.store, clusters: control, volumes }, name, signal)
+    const download = () => restoreVolume({ store: control.store, clusters: control, volumes }, name, signal)
+    const { volume } = await control.archives.history.watchRestore(storedDataOf(point), false, download)
     return { ...point, volume, lsn: await volumes.retire(volume) }
   } catch (cause) {
     throw new UserError(`the earlier state cannot be restored from the backup store: ${messageOf(cause)}`, { cause })

@@ -9,7 +9,14 @@ import type { Volumes } from '../../volume/volumes.ts'
 import { chunkNumberOf, chunksPerGroup, listRestoredChunks } from '../snapshots/restore-state.ts'
 import { decodeChunk, type SnapshotContents } from '../snapshots/snapshot-contents.ts'
 import { StoreError } from '../stores/store-error.ts'
-import { type ArchiveChain, type ArchivePoint, findChains, lastPoint, type RestorePlan } from './archive-objects.ts'
+import {
+  type ArchiveChain,
+  type ArchivePoint,
+  findChains,
+  firstPoint,
+  lastPoint,
+  type RestorePlan,
+} from './archive-objects.ts'
 import { replayLog } from './archive-restore.ts'
 import type { VolumeArchive } from './volume-archive.ts'
 
@@ -63,9 +70,39 @@ async function compare(view: VolumeView, contents: SnapshotContents, { chunks, b
   }
 }
 
+/** Times that one chain of an archive must have, because all their objects were uploaded. */
+export interface UploadedTimes {
+  readonly fromMs: number
+  readonly untilMs: number
+}
+
+/** @returns the damage, if a missing object has split the chain with these times, or has made it end earlier */
+export function findGap(chains: readonly ArchiveChain[], uploaded: UploadedTimes | undefined): StoreError | undefined {
+  if (uploaded === undefined) return undefined
+  const { fromMs, untilMs } = uploaded
+  const late = chains.filter((chain) => lastPoint(chain).timeMs >= untilMs)
+  if (late.some((chain) => firstPoint(chain).timeMs <= fromMs)) return undefined
+  const what =
+    late[0] === undefined
+      ? new Date(untilMs).toISOString()
+      : `times before ${new Date(firstPoint(late[0]).timeMs).toISOString()}`
+  return new StoreError('NotFound', `objects are missing that are needed to restore ${what}`)
+}
+
+/** Reads the manifests and indexes of bases, and finds their chunks in one listing of the store. @throws StoreError */
+export async function checkBases(archive: VolumeArchive, bases: readonly ArchivePoint[]): Promise<void> {
+  const { repository } = archive
+  const present = await repository.listContent()
+  for (const base of bases)
+    for (const { id } of await listRestoredChunks(repository, await archive.readBase(base))) {
+      // An object is missing only if a read says so.
+      if (!present.has(id)) await repository.readContent(id)
+      present.add(id)
+    }
+}
+
 /**
  * Checks the newest point of an archive, and a random one of the same chain.
- * @param storedUntilMs a time that the archive must reach. A missing object makes it end earlier
  * @returns the newest point that was compared; undefined when there is none yet, or the volume does not have its history any more
  * @throws StoreError when an object is missing or damaged, or a block differs
  */
@@ -74,15 +111,15 @@ export async function checkArchive(
   volume: VolumeId,
   archive: VolumeArchive,
   random: () => number = Math.random,
-  storedUntilMs = 0,
+  uploaded?: UploadedTimes,
 ): Promise<ArchivePoint | undefined> {
   const objects = await archive.list()
-  const chain = findChains(objects).at(-1)
-  if ((chain === undefined ? 0 : lastPoint(chain).timeMs) < storedUntilMs) {
-    const time = new Date(storedUntilMs).toISOString()
-    throw new StoreError('NotFound', `objects are missing that are needed to restore ${time}`)
-  }
+  const chains = findChains(objects)
+  const gap = findGap(chains, uploaded)
+  if (gap !== undefined) throw gap
+  const chain = chains.at(-1)
   if (chain === undefined) return undefined
+  await checkBases(archive, [planPoint(chain, chain.points.length - 1).base])
   const descriptions = objects.filter(({ kind }) => kind === 'cluster')
   const description = descriptions.sort((a, b) => a.point.timeMs - b.point.timeMs).at(-1)
   if (description !== undefined) await archive.readJson(description)

@@ -109,6 +109,18 @@ export function planRestore(chains: readonly ArchiveChain[], timeMs?: number): R
   return { base: points[start] as ArchivePoint, points: points.slice(start + 1, Math.max(start, end) + 1) }
 }
 
+/** Returns the points of a chain that restores of the times in a range use, also between bases. The first one has a base. */
+export function pointsBetween(chain: ArchiveChain, fromMs: number, untilMs: number): readonly ArchivePoint[] {
+  const { points, bases } = chain
+  if (untilMs < fromMs || untilMs < firstPoint(chain).timeMs || lastPoint(chain).timeMs < fromMs) return []
+  const start = Math.max(
+    0,
+    points.findLastIndex(({ id, timeMs }) => bases.has(id) && timeMs <= fromMs),
+  )
+  const end = points.findIndex(({ timeMs }, i) => i >= start && timeMs >= untilMs)
+  return points.slice(start, end < 0 ? undefined : end + 1)
+}
+
 /**
  * Finds objects that are not needed to restore any time since `sinceMs`. The newest state is always kept, as a volume may not have
  * been written for long.

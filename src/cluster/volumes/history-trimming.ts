@@ -1,6 +1,7 @@
 /** Measures the history of all clusters, trims it to their budgets, and shortens it when space is scarce (decision 0015). */
+import { isDeepStrictEqual } from 'node:util'
 import type { SpaceLevel } from '../../protocol/calls.ts'
-import type { ClusterRecord } from '../../records/clusters/cluster-records.ts'
+import type { ClusterRecord, TimeRange } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { kindOf, supports } from '../../records/clusters/kind-features.ts'
 import { forEachInSlices } from '../../system/time/time-slices.ts'
@@ -35,16 +36,27 @@ const LISTING_SHARE = 20
 const RETRY_MS_MAX = 120_000
 /** How often the store is checked for history that only it has. */
 const AUDIT_EVERY_MS = 3_600_000
-/** A disk that fills cannot wait longer for the store. */
-const SCARCE_LISTING_MS_MAX = 5000
+/** A disk that fills cannot wait longer for a listing of the store, or for the verification after it. */
+const SCARCE_WAIT_MS_MAX = 5000
+
+/** A listing of a cluster's backup. It shows only the names of objects. */
+export interface StoredListing {
+  readonly ranges: readonly StoredRange[]
+  /**
+   * Verifies the objects that restores need, unless that was done before, and reports damage.
+   * @param times from the start of one of the ranges on
+   * @throws StoreError
+   */
+  verify(times: TimeRange): Promise<void>
+}
 
 /** The continuous backups of clusters. */
 export interface HistoryBackups {
   readonly hasStore: boolean
-  /** Lists the cluster's backup in the store. @throws StoreError */
-  ranges(cluster: ClusterRecord): Promise<readonly StoredRange[]>
-  /** Returns when corruption was last found in the cluster's backup. */
-  damagedMs(cluster: ClusterRecord): number | undefined
+  /** Lists the cluster's backup in the store, and reports a new gap. @throws StoreError */
+  list(cluster: ClusterRecord): Promise<StoredListing>
+  /** Returns when corruption was last found in the backup of one of the cluster's volumes; 0: never. */
+  damagedMs(cluster: ClusterRecord): number
 }
 
 export interface HistoryTrimmingDependencies {
@@ -73,16 +85,40 @@ interface MeasuredCluster extends Measurement {
   readonly ownBytes: number
 }
 
+interface Listing extends StoredListing {
+  /** Those whose change makes the listing outdated. */
+  readonly facts: string
+}
+
+/** What the store can restore before a time. */
+interface Audit {
+  readonly startMs: number
+  readonly storedHistory: TimeRange | undefined
+  readonly facts: string
+  /** On the monotonic clock. */
+  readonly atMs: number
+}
+
 /** The state of one cluster. Times are of the monotonic clock. */
 interface Tracked {
   measured?: Measurement
-  listing?: Promise<readonly StoredRange[]> | undefined
-  /** The last listing. `facts` are those whose change makes it outdated. */
-  listed?: { readonly ranges: readonly StoredRange[]; readonly atMs: number; readonly facts: string }
+  listing?: Promise<Listing> | undefined
+  /** The last listing, without its objects, which take much memory. */
+  listed?: Omit<Listing, 'verify'>
+  /** The audit that the cluster's record has. */
+  audit?: Audit
   listAtMs: number
   isCutoffBehind?: boolean
   trimming?: Promise<void> | undefined
   problem?: { readonly text: string; readonly sinceMs: number } | undefined
+}
+
+/** Verifies the range that extends history from `startMs` into the past. @throws StoreError */
+async function auditBefore({ ranges, verify, facts }: Listing, startMs: number): Promise<Audit> {
+  const range = rangeBefore(ranges, startMs)
+  const storedHistory = range && { fromMs: range.fromMs, untilMs: startMs }
+  if (storedHistory !== undefined) await verify(storedHistory)
+  return { startMs, storedHistory, facts, atMs: performance.now() }
 }
 
 const windowMsOf = ({ settings }: ClusterRecord): number => (settings.backtrackSeconds ?? 0) * 1000
@@ -198,14 +234,14 @@ export class HistoryTrimming {
     return `${volumesOf(cluster)} ${this.#dependencies.backups().damagedMs(cluster)}`
   }
 
-  #list(cluster: ClusterRecord): Promise<readonly StoredRange[]> {
+  #list(cluster: ClusterRecord): Promise<Listing> {
     const tracked = this.#track(cluster)
-    const list = async (): Promise<readonly StoredRange[]> => {
+    const list = async (): Promise<Listing> => {
       const [atMs, facts] = [performance.now(), this.#factsOf(cluster)]
-      const ranges = await this.#dependencies.backups().ranges(cluster)
-      tracked.listed = { ranges, atMs, facts }
+      const listing = await this.#dependencies.backups().list(cluster)
+      tracked.listed = { ranges: listing.ranges, facts }
       tracked.listAtMs = atMs + Math.min(RETRY_MS_MAX, LISTING_SHARE * (performance.now() - atMs))
-      return ranges
+      return { ...listing, facts }
     }
     tracked.listing ??= list().finally(() => {
       tracked.listing = undefined
@@ -216,25 +252,28 @@ export class HistoryTrimming {
   #needsAudit(cluster: ClusterRecord): boolean {
     const { pastSinceMs = 0, settings } = cluster
     if (pastSinceMs <= Date.now() - keptMs(settings)) return false
-    const { listed } = this.#track(cluster)
-    return listed?.facts !== this.#factsOf(cluster) || performance.now() - listed.atMs > AUDIT_EVERY_MS
+    const { audit } = this.#track(cluster)
+    const isCurrent = audit?.startMs === pastSinceMs && audit.facts === this.#factsOf(cluster)
+    return !isCurrent || performance.now() - audit.atMs > AUDIT_EVERY_MS
   }
 
-  /** Records where a cluster's history starts, and what the store has before. @param ranges undefined: unknown */
-  #record({ resourceId }: ClusterRecord, startMs: number, ranges?: readonly StoredRange[]): ClusterRecord | undefined {
+  /** Records where a cluster's history starts, and what the store has before. @param audit undefined: unknown */
+  #record({ resourceId }: ClusterRecord, startMs: number, audit: Audit | undefined): ClusterRecord | undefined {
     const { store } = this.#dependencies
     const cluster = store.clusterById(resourceId)
     if (cluster?.stage !== 'live') return undefined
     const { storedHistory: before, ...rest } = cluster
     const pastSinceMs = Math.max(startMs, cluster.pastSinceMs ?? 0)
-    const storedHistory = ranges === undefined ? before : rangeBefore(ranges, pastSinceMs)
-    const isSame = pastSinceMs === cluster.pastSinceMs && storedHistory === before
+    const isAudited = audit?.startMs === pastSinceMs
+    if (isAudited) this.#track(cluster).audit = audit
+    const storedHistory = isAudited ? audit.storedHistory : before
+    const isSame = pastSinceMs === cluster.pastSinceMs && isDeepStrictEqual(storedHistory, before)
     return isSame ? cluster : store.putCluster({ ...rest, pastSinceMs, ...(storedHistory && { storedHistory }) })
   }
 
-  async #trim(cluster: ClusterRecord, startMs: number, ranges?: readonly StoredRange[]) {
+  async #trim(cluster: ClusterRecord, startMs: number, audit: Audit | undefined) {
     // First, so that the API no longer offers times whose data is about to be deleted.
-    const trimmed = this.#record(cluster, startMs, ranges)
+    const trimmed = this.#record(cluster, startMs, audit)
     if (trimmed !== undefined) await this.#collect(trimmed)
     return trimmed
   }
@@ -258,10 +297,17 @@ export class HistoryTrimming {
     const tracked = this.#track(cluster)
     // After an error, it is still behind.
     if (tracked.isCutoffBehind) await this.#collect(cluster).catch(() => {})
-    if (performance.now() < tracked.listAtMs || !cluster.hasData || cluster.isRestoring === true) return
+    if (!cluster.hasData || cluster.isRestoring === true) return
     let text: string | undefined
     try {
-      if (this.#needsAudit(cluster)) this.#record(cluster, 0, await this.#list(cluster))
+      // Damage must not wait for the end of a pause.
+      if (tracked.listed !== undefined && tracked.listed.facts !== this.#factsOf(cluster)) {
+        delete tracked.listed
+        tracked.listAtMs = 0
+      }
+      if (performance.now() < tracked.listAtMs) return
+      if (this.#needsAudit(cluster))
+        this.#record(cluster, 0, await auditBefore(await this.#list(cluster), cluster.pastSinceMs ?? 0))
       if (budgetBytes !== null && bytes > budgetBytes) text = await this.#trimToBudget(cluster, bytes, budgetBytes)
     } catch (error) {
       text = messageOf(error)
@@ -281,17 +327,18 @@ export class HistoryTrimming {
     if (windowStartMs <= fromMs) return undefined
     const keptBytes = bytesToKeep(bytes, await this.#bytesSince(cluster, windowStartMs), budgetBytes)
     if (keptBytes === undefined) return undefined
-    const ranges = await this.#list(cluster)
-    const untilMs = Math.min(windowStartMs, storedUntilMs(ranges, fromMs))
+    const listing = await this.#list(cluster)
+    const untilMs = Math.min(windowStartMs, storedUntilMs(listing.ranges, fromMs))
     if (untilMs === fromMs) return `the backup store lacks the changes after ${new Date(fromMs).toISOString()}`
     const startMs = await findStartMs((ms) => this.#bytesSince(cluster, ms), keptBytes, fromMs, untilMs)
+    const audit = await auditBefore(listing, startMs)
     const now = this.#dependencies.store.clusterById(cluster.resourceId)
     const isUnchanged =
       now !== undefined &&
       now.settings.historyBudget === cluster.settings.historyBudget &&
       windowMsOf(now) === windowMsOf(cluster) &&
-      this.#factsOf(now) === this.#track(cluster).listed?.facts
-    if (isUnchanged) await this.#trim(cluster, startMs, ranges)
+      this.#factsOf(now) === audit.facts
+    if (isUnchanged) await this.#trim(cluster, startMs, audit)
     return undefined
   }
 
@@ -306,39 +353,44 @@ export class HistoryTrimming {
       measured.map(async (each) => ({ ...each, ...(await this.#assess(each, level, nowMs)) })),
     )
     const { of, holders } = planShortening(all, level)
-    for (const { cluster, bytes, fromMs, storedMs, ranges } of holders) {
+    const shortenOne = async ({ cluster, bytes, fromMs, storedMs, listing }: (typeof all)[number]): Promise<void> => {
       try {
         const untilMs = of === 'stored' ? storedMs : nowMs - HISTORY_MS_MIN / 2
         const startMs =
           of === 'all'
             ? (shortenedHistoryStart(fromMs, nowMs) ?? fromMs)
             : await findStartMs((ms) => this.#bytesSince(cluster, ms), bytes / 2, fromMs, untilMs)
-        // The next audit finds out what the store has.
-        if (startMs > storedMs) delete this.#track(cluster).listed
-        const trimmed = await this.#trim(cluster, startMs, ranges)
+        // Without a result, the deleted times are offered only after the next audit.
+        const late = AbortSignal.timeout(SCARCE_WAIT_MS_MAX)
+        const audit = listing && (await unlessAborted(late, auditBefore(listing, startMs)).catch(() => undefined))
+        const isOutdated = listing !== undefined && listing.facts !== this.#factsOf(cluster)
+        // Its backup is damaged, so the next round may choose another cluster.
+        if (isOutdated && of === 'stored') return
+        const trimmed = await this.#trim(cluster, startMs, isOutdated ? undefined : audit)
         if (trimmed !== undefined) onShortened(trimmed, startMs)
       } catch (error) {
         say(`cluster ${cluster.name}: its history cannot be shortened: ${messageOf(error)}`)
       }
     }
+    await Promise.all(holders.map(shortenOne))
   }
 
   /** Finds out how much of a history is backed up. If the store is slow, the previous listing counts; if it fails, none. */
   async #assess({ cluster, bytes, ownBytes }: MeasuredCluster, level: SpaceLevel, nowMs: number) {
     const fromMs = historyStartMs(cluster, nowMs)
     const canShorten = shortenedHistoryStart(fromMs, nowMs) !== null
-    const unknown = { fromMs, canShorten, storedMs: fromMs, storedBytes: 0, ranges: undefined }
+    const unknown = { fromMs, canShorten, storedMs: fromMs, storedBytes: 0, listing: undefined }
     const isSmall = bytes < WORTHWHILE_BYTES && (level === 'scarce' || ownBytes < WORTHWHILE_BYTES)
     if (!canShorten || isSmall) return unknown
     try {
-      const late = AbortSignal.timeout(SCARCE_LISTING_MS_MAX)
-      const ranges = await unlessAborted(late, this.#list(cluster)).catch(() => {
-        const { listed } = this.#track(cluster)
-        return late.aborted && listed?.facts === this.#factsOf(cluster) ? listed.ranges : undefined
-      })
-      const storedMs = Math.min(storedUntilMs(ranges ?? [], fromMs), nowMs - HISTORY_MS_MIN / 2)
+      const late = AbortSignal.timeout(SCARCE_WAIT_MS_MAX)
+      const listing = await unlessAborted(late, this.#list(cluster)).catch(() => undefined)
+      const { listed } = this.#track(cluster)
+      const previous = late.aborted && listed?.facts === this.#factsOf(cluster) ? listed : undefined
+      const { ranges = [] } = listing ?? previous ?? {}
+      const storedMs = Math.min(storedUntilMs(ranges, fromMs), nowMs - HISTORY_MS_MIN / 2)
       const storedBytes = storedMs === fromMs ? 0 : Math.max(0, bytes - (await this.#bytesSince(cluster, storedMs)))
-      return { ...unknown, storedMs, storedBytes, ranges }
+      return { ...unknown, storedMs, storedBytes, listing }
     } catch {
       return unknown
     }

@@ -56,7 +56,8 @@ async function deleteBefore(
   const expired = findExpired(await archive.list(), sinceMs)
   if (expired.length === 0) return
   await owner.check()
+  // First, so that checks do not take the deleted objects for damage.
+  change(record, { earliestMs: sinceMs })
   await archive.delete(expired)
   if (expired.some(({ kind }) => kind === 'base')) onBaseDeleted(record.store)
-  change(record, { earliestMs: sinceMs })
 }

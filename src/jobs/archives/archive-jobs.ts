@@ -34,6 +34,8 @@ interface ArchiveJobsOptions {
   readonly volumes: Volumes
   readonly stores: BackupStores
   readonly signal: AbortSignal
+  /** Called when another job may be due. */
+  readonly onChange: () => void
   /** Whether log of the volume is being uploaded. */
   isStoring(volume: VolumeId): boolean
   change(key: ArchiveKey, change: Partial<ArchiveRecord>): void
@@ -65,7 +67,7 @@ export class ArchiveJobs {
       (summary: ArchiveSummary) => ({
         key: `${what} of ${summary.name}`,
         run: async () => {
-          const record = this.#stateOf(summary).record()
+          const record = this.stateOf(summary).record()
           if (record !== undefined) await this.#options.stores.failures.counting(summary, kind, run(record))
         },
       })
@@ -96,7 +98,7 @@ export class ArchiveJobs {
 
   async storeBase(record: ArchiveRecord): Promise<void> {
     const { repository, owner } = await this.#options.stores.writable(record.store)
-    const state = this.#stateOf(record)
+    const state = this.stateOf(record)
     const { signal } = this.#options
     try {
       await storeWantedBase(state, new VolumeArchive(repository, volumeName(record.volume)), {
@@ -113,27 +115,49 @@ export class ArchiveJobs {
   async #check(record: ArchiveRecord): Promise<void> {
     const { repository } = await this.#options.stores.writable(record.store)
     const archive = new VolumeArchive(repository, volumeName(record.volume))
-    const damage = await verifyArchive(this.#stateOf(record), record, archive)
-    if (damage === undefined) return
-    this.#options.stores.failures.count(record.cluster, 'check')
-    this.#reportDamage(record, damage)
+    const damage = await verifyArchive(this.stateOf(record), record, archive)
+    if (damage !== undefined) this.failCheck(record, damage)
   }
 
-  /** Lets an archive begin again, unless it has ended or is being repaired already. */
-  repair(checked: ArchiveRecord, damage: Error): void {
-    const state = this.#stateOf(checked)
+  /** @see repair */
+  failCheck(checked: ArchiveRecord, damage: Error): void {
+    if (this.repair(checked, damage)) this.#options.stores.failures.count(checked.cluster, 'check')
+  }
+
+  /**
+   * Marks an archive as damaged, and lets it begin again unless it has ended.
+   * @param checked the record from before the damage was found
+   * @returns false if the damage is known already
+   */
+  repair(checked: ArchiveRecord, damage: Error): boolean {
+    const { recordEvent, logError } = this.#options
+    const state = this.stateOf(checked)
     const record = state.record()
-    if (record?.state.is !== 'active' || record.base === null) return
+    if (record === undefined || record.state.is === 'deleting') return false
+    if (record.base === null || record.damagedMs !== checked.damagedMs) return false
     markDamaged(state, damage)
-    this.#reportDamage(record, damage)
+    const { name } = record.cluster
+    if (record.state.is === 'active') {
+      recordEvent('backupDamaged', record, { reason: damage.message })
+      logError(`the continuous backup of ${name} is damaged, and begins again`, damage)
+    } else {
+      const time = new Date(record.latestMs ?? record.state.atMs).toISOString()
+      recordEvent('endedBackupDamaged', record, { time, reason: damage.message })
+      logError(`the continuous backup of ${name} up to ${time} is damaged`, damage)
+      this.#checkSuccessor(record)
+    }
+    return true
   }
 
-  #reportDamage(record: ArchiveRecord, damage: Error): void {
-    this.#options.recordEvent('backupDamaged', record, { reason: damage.message })
-    this.#options.logError(`the continuous backup of ${record.cluster.name} is damaged, and begins again`, damage)
+  /** The cluster's present archive shares chunks with its earlier ones. */
+  #checkSuccessor({ cluster, store }: ArchiveRecord): void {
+    for (const each of archiveSummaries(this.#options.store.database))
+      if (each.is === 'active' && each.resourceId === cluster.resourceId && each.store === store)
+        this.#options.change(each, { checkedMs: 0 })
+    this.#options.onChange()
   }
 
-  #stateOf(key: ArchiveKey): ArchiveState {
+  stateOf(key: ArchiveKey): ArchiveState {
     const { volumes, store, change } = this.#options
     const record = () => archiveRecord(store.database, key.volume, key.store)
     return { volumes, record, change: (changed) => change(key, changed) }

@@ -1,22 +1,43 @@
 /** The history of existing clusters in their continuous backups. It asks the store, as the records do not know what it has lost. */
-import { type ArchiveChain, findChains, firstPoint, lastPoint } from '../../backup/archive/archive-objects.ts'
+import { checkBases, findGap } from '../../backup/archive/archive-check.ts'
+import {
+  type ArchiveChain,
+  findChains,
+  firstPoint,
+  lastPoint,
+  planRestore,
+} from '../../backup/archive/archive-objects.ts'
 import { VolumeArchive } from '../../backup/archive/volume-archive.ts'
 import { StoreError } from '../../backup/stores/store-error.ts'
-import { type StoredRange, storedRanges, type VolumePeriod } from '../../cluster/decisions/stored-history.ts'
-import type { HistoryBackups } from '../../cluster/volumes/history-trimming.ts'
-import { type VolumeId, volumeName } from '../../protocol/lsn.ts'
-import type { BranchPoint, ClusterRecord, TimeRange } from '../../records/clusters/cluster-records.ts'
+import { volumesOf } from '../../cluster/cluster-kinds.ts'
+import { storedRanges, type VolumePeriod } from '../../cluster/decisions/stored-history.ts'
+import type { HistoryBackups, StoredListing } from '../../cluster/volumes/history-trimming.ts'
+import { parseVolumeName, type VolumeId, volumeName } from '../../protocol/lsn.ts'
+import type { BranchPoint, ClusterRecord, RestoreSource, TimeRange } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { parameterFamily } from '../../records/resources/parameter-family.ts'
 import { UserError } from '../../system/user-error.ts'
 import type { Volumes } from '../../volume/volumes.ts'
 import { type ArchiveRecord, archiveRecord, archiveSummaries } from '../snapshots/archive-records.ts'
 import type { BackupStores } from '../snapshots/backup-stores.ts'
+import type { ArchiveJobs } from './archive-jobs.ts'
+import { isDamage, TrimVerification } from './archive-verification.ts'
+import { uploadedTimes } from './restorable-time.ts'
 
 export interface ArchivedHistoryDependencies {
   readonly store: ControlStore
   readonly stores: BackupStores
   readonly volumes: Volumes
+  readonly jobs: Pick<ArchiveJobs, 'failCheck' | 'stateOf'>
+  /** Aborts when the region stops. */
+  readonly signal: AbortSignal
+}
+
+interface ListedArchive {
+  readonly archive: VolumeArchive
+  readonly chains: readonly ArchiveChain[]
+  /** The record after the listing. */
+  readonly record: ArchiveRecord
 }
 
 /** Expiry leaves some log before `earliestMs`, which is not offered. */
@@ -29,9 +50,11 @@ const timeText = (ms: number): string => new Date(ms).toISOString()
 
 export class ArchivedHistory implements HistoryBackups {
   readonly #dependencies: ArchivedHistoryDependencies
+  readonly #verification: TrimVerification
 
   constructor(dependencies: ArchivedHistoryDependencies) {
     this.#dependencies = dependencies
+    this.#verification = new TrimVerification(dependencies.signal)
   }
 
   get hasStore(): boolean {
@@ -50,35 +73,116 @@ export class ArchivedHistory implements HistoryBackups {
     return record?.state.is === 'deleting' ? undefined : record
   }
 
-  async #chains({ store, volume }: ArchiveRecord): Promise<readonly ArchiveChain[]> {
-    const repository = await this.#dependencies.stores.readable(store)
-    return findChains(await new VolumeArchive(repository, volumeName(volume)).list())
+  /** Lists an archive, and reports a gap that its record does not explain. @throws StoreError */
+  async #list(before: ArchiveRecord): Promise<ListedArchive> {
+    const { stores, jobs, signal } = this.#dependencies
+    const { volume, store } = before
+    const archive = new VolumeArchive(await stores.readable(store), volumeName(volume))
+    const chains = findChains(await archive.list())
+    signal.throwIfAborted()
+    const now = (): ArchiveRecord => this.#record(volume, store) ?? before
+    // The listing may lack what was uploaded since it began, and what has expired until it ended.
+    const gap = findGap(chains, uploadedTimes({ ...before, earliestMs: now().earliestMs }, Date.now()))
+    if (gap !== undefined && store === stores.current) {
+      // A store whose disk is not mounted lists nothing.
+      await this.#checkOwner()
+      jobs.failCheck(before, gap)
+    }
+    return { archive, chains, record: now() }
   }
 
-  damagedMs({ volume }: ClusterRecord): number | undefined {
-    return this.#record(volume)?.damagedMs
+  async #checkOwner(): Promise<void> {
+    const { stores } = this.#dependencies
+    await (await stores.writable(stores.current)).owner.check()
+  }
+
+  damagedMs(cluster: ClusterRecord): number {
+    return Math.max(...volumesOf(cluster).map((volume) => this.#record(volume)?.damagedMs ?? 0))
   }
 
   /** Only the current store counts, and only while the region owns it: others may be deleted at any time. */
-  async ranges(cluster: ClusterRecord): Promise<readonly StoredRange[]> {
+  async list(cluster: ClusterRecord): Promise<StoredListing> {
     const { stores, volumes } = this.#dependencies
-    if (!this.hasStore) return []
+    if (!this.hasStore) return { ranges: [], verify: async () => {} }
     await stores.identify()
-    await (await stores.writable(stores.current)).owner.check()
+    await this.#checkOwner()
     const { formerVolumes = [], createdMs, dataSinceMs = createdMs } = cluster
-    const periods: VolumePeriod[] = []
+    const periods: (VolumePeriod & { readonly listed: ListedArchive | undefined })[] = []
     let fromMs = Math.max(dataSinceMs, cluster.restoredFrom?.completedMs ?? 0)
     for (const { volume, untilMs } of [...formerVolumes, { volume: cluster.volume, untilMs: Date.now() }]) {
-      const record = untilMs > fromMs ? this.#record(volume) : undefined
-      const chains = record === undefined ? [] : await this.#chains(record)
+      const before = untilMs > fromMs ? this.#record(volume) : undefined
+      const listed = before && (await this.#list(before))
+      const { chains = [], record } = listed ?? {}
       const last = chains.at(-1)
       const isComplete =
         volume !== cluster.volume && last !== undefined && lastPoint(last).lsn >= (await volumes.head(volume))
       const times = chains.map((chain) => timesOf(chain, record?.earliestMs ?? untilMs))
-      periods.push({ fromMs, untilMs, chains: times, isComplete, damagedMs: record?.damagedMs })
+      periods.push({ fromMs, untilMs, chains: times, isComplete, damagedMs: record?.damagedMs, listed })
       fromMs = Math.max(fromMs, untilMs)
     }
-    return storedRanges(periods)
+    const verify = async (times: TimeRange): Promise<void> => {
+      for (const { listed, fromMs, untilMs } of periods) {
+        const own = { fromMs: Math.max(times.fromMs, fromMs), untilMs: Math.min(times.untilMs, untilMs) }
+        if (listed !== undefined) await this.#verify(listed, own)
+      }
+    }
+    return { ranges: storedRanges(periods), verify }
+  }
+
+  async #verify({ archive, chains, record }: ListedArchive, { fromMs, untilMs }: TimeRange): Promise<void> {
+    const { jobs, signal } = this.#dependencies
+    const state = jobs.stateOf(record)
+    const times = { fromMs: Math.max(fromMs, record.earliestMs ?? fromMs), untilMs }
+    try {
+      for (const chain of chains) await this.#verification.run(state, archive, chain, times)
+    } catch (error) {
+      signal.throwIfAborted()
+      // After an expiry, only the next listing shows which objects are still needed.
+      if (isDamage(error) && state.record()?.earliestMs === record.earliestMs) jobs.failCheck(record, error)
+      throw error
+    }
+  }
+
+  /**
+   * Runs a step of a restore, and reports the damage that it finds in one of the region's archives.
+   * @param leavesChunks whether an instance will download chunks later. It cannot report damage, so they are looked for now
+   */
+  async watchRestore<T>(source: RestoreSource | undefined, leavesChunks: boolean, step: () => Promise<T>): Promise<T> {
+    const record = source && this.#restoredRecord(source)
+    const inspect = (failure?: StoreError): void => {
+      // The restore does not wait, and has its own errors.
+      if (record !== undefined)
+        this.#inspectRestore(record, source?.archive?.timeMs ?? undefined, failure).catch(() => {})
+    }
+    try {
+      const result = await step()
+      if (leavesChunks) inspect()
+      return result
+    } catch (error) {
+      if (isDamage(error)) inspect(error)
+      throw error
+    }
+  }
+
+  /** `borealis restore` names a region and a key also for the region's own backups. */
+  #restoredRecord({ id, archive, store, foreign }: RestoreSource): ArchiveRecord | undefined {
+    const volume = archive && parseVolumeName(id)
+    const isOwn = foreign === null || foreign.key === this.#dependencies.stores.keyOf(undefined)
+    return volume !== undefined && isOwn ? this.#record(volume, store) : undefined
+  }
+
+  async #inspectRestore(before: ArchiveRecord, timeMs: number | undefined, failure?: StoreError): Promise<void> {
+    const { jobs, signal } = this.#dependencies
+    // Restores of such times keep failing after the repair.
+    if ((timeMs ?? before.latestMs ?? 0) < (before.damagedMs ?? 0)) return
+    const { archive, chains } = await this.#list(before)
+    const plan = planRestore(chains, timeMs)
+    // The time is in a gap, which the listing has reported if it is new.
+    if (plan === undefined) return
+    const error = failure ?? (await checkBases(archive, [plan.base]).catch((cause: unknown) => cause))
+    signal.throwIfAborted()
+    const hasExpired = timeMs !== undefined && timeMs < (jobs.stateOf(before).record()?.earliestMs ?? 0)
+    if (isDamage(error) && !hasExpired) jobs.failCheck(before, error)
   }
 
   /**
@@ -95,14 +199,15 @@ export class ArchivedHistory implements HistoryBackups {
     const record = records.findLast(
       ({ earliestMs, latestMs }) => Number(earliestMs) <= timeMs && timeMs <= Number(latestMs),
     )
-    const chains = await (record && this.#chains(record))?.catch((cause: unknown) => {
+    const listed = await (record && this.#list(record))?.catch((cause: unknown) => {
       if (!(cause instanceof StoreError)) throw cause
       throw new UserError(`only the backup store has ${name} at ${timeText(timeMs)}: ${cause.message}`, { cause })
     })
-    const chain = chains?.findLast((each) => firstPoint(each).timeMs <= timeMs && timeMs <= lastPoint(each).timeMs)
+    const { chains = [] } = listed ?? {}
+    const chain = chains.findLast((each) => firstPoint(each).timeMs <= timeMs && timeMs <= lastPoint(each).timeMs)
     if (record === undefined || chain === undefined) {
       const starts = [
-        ...(chains ?? []).map((each) => firstPoint(each).timeMs),
+        ...chains.map((each) => firstPoint(each).timeMs),
         ...records.map((each) => Number(each.earliestMs)),
       ]
       const nextMs = starts.find((ms) => ms > timeMs)

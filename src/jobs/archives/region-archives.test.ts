@@ -7,14 +7,19 @@ import { join } from 'node:path'
 import { describe, it, type TestContext } from 'node:test'
 import { createControlTables } from '../../../test/support/api/control-tables.ts'
 import { clusterRecord, VERSION } from '../../../test/support/fakes/cluster-records.ts'
-import { until } from '../../../test/support/harness/waiting.ts'
+import { pause, until } from '../../../test/support/harness/waiting.ts'
 import { openNew, put, valueIn, writeDurably } from '../../../test/support/storage/blocks.ts'
 import { type LocalClient, LocalFleet } from '../../../test/support/storage/local-fleet.ts'
+import { VolumeArchive } from '../../backup/archive/volume-archive.ts'
+import { Repository } from '../../backup/repository/repository.ts'
+import { listRestoredChunks } from '../../backup/snapshots/restore-state.ts'
 import { RestoringVolume } from '../../backup/snapshots/restoring-volume.ts'
+import { FolderStore } from '../../backup/stores/folder-store.ts'
+import { StoreError } from '../../backup/stores/store-error.ts'
 import { restorableSinceMs } from '../../cluster/decisions/stored-history.ts'
 import { openHistoryView } from '../../cluster/volumes/history-point.ts'
 import { HistoryTrimming } from '../../cluster/volumes/history-trimming.ts'
-import { volumeName } from '../../protocol/lsn.ts'
+import { type VolumeId, volumeName } from '../../protocol/lsn.ts'
 import { accountDatabase } from '../../records/accounts/account.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
 import { eventsBetween } from '../../records/events/event-log.ts'
@@ -23,11 +28,15 @@ import type { VolumeWriter } from '../../volume/writing/writer.ts'
 import { type ArchiveRecord, putArchiveRecord } from '../snapshots/archive-records.ts'
 import { BackupStores } from '../snapshots/backup-stores.ts'
 import { RegionSnapshots } from '../snapshots/region-snapshots.ts'
+import { expireArchives } from './archive-expiry.ts'
 import { RegionArchives } from './region-archives.ts'
 import { retainedBackups } from './retained-backups.ts'
 import { retainedPartAt } from './retained-part.ts'
+import { volumeBackups } from './volume-backups.ts'
 
 const STEP_MS = 1000
+/** A block in another protection group than the others. */
+const FAR_BLOCK = 200
 
 class TestHome implements AsyncDisposable {
   readonly root = mkdtempSync(join(tmpdir(), 'borealis-archives-'))
@@ -38,6 +47,7 @@ class TestHome implements AsyncDisposable {
   readonly fleet: LocalFleet
   readonly client: LocalClient
   readonly writer: VolumeWriter
+  stores!: BackupStores
   archives!: RegionArchives
   snapshots!: RegionSnapshots
 
@@ -67,6 +77,7 @@ class TestHome implements AsyncDisposable {
       stores: new BackupStores({ home, database, region: 'one', configured: this.place }),
       logError: (what: string, error: unknown) => void this.errors.push(`${what}: ${error}`),
     }
+    this.stores = options.stores
     this.archives = new RegionArchives({ ...options, onChange: () => this.snapshots.wake() })
     this.snapshots = new RegionSnapshots({ ...options, otherJobs: () => this.archives.slowJobs() })
     this.archives.start()
@@ -126,13 +137,20 @@ class TestHome implements AsyncDisposable {
     return timeMs
   }
 
-  /** @returns the value of block 1 in a cluster that is restored */
-  async valueAt(timeMs: number | null): Promise<number> {
+  /** Does the first step of a restored cluster, which leaves most blocks in the store. */
+  async createVolumeAt(timeMs: number | null): Promise<VolumeId> {
     const volume = this.client.volumes.newId()
     const { store } = this.record
     const id = volumeName(this.writer.volume.volume)
     const restoredFrom = { snapshot: 'demo', id, store, foreign: null, archive: { timeMs } }
-    assert.ok(await this.snapshots.restoreVolume(clusterRecord({ volume, restoredFrom }), () => true))
+    const backups = volumeBackups(this.snapshots, this.archives)
+    assert.ok(await backups.restoreVolume(clusterRecord({ volume, restoredFrom }), () => true))
+    return volume
+  }
+
+  /** @returns the value of block 1 in a cluster that is restored */
+  async valueAt(timeMs: number | null): Promise<number> {
+    const volume = await this.createVolumeAt(timeMs)
     const { volumes } = this.client
     return valueIn((await RestoringVolume.resume(volumes, await volumes.open(volume))) ?? assert.fail(), 1)
   }
@@ -392,37 +410,76 @@ describe('the continuous backup of a cluster', () => {
 })
 
 describe('a history budget', () => {
+  const timeOf = (path: string): number => Number(path.split('-').at(-1))
+  /** The path of the log object with a time. */
+  const logAt = (home: TestHome, timeMs: number): string =>
+    home
+      .files(/\/log-/)
+      .sort((a, b) => timeOf(a) - timeOf(b))
+      .find((path) => timeOf(path) >= timeMs) ?? assert.fail()
+  const empty = (path: string): void => writeFileSync(path, '')
+  /** Damage is reported in the background, so its absence takes a moment to show. */
+  const REPORT_MS = 200
+
   /** Backs up the values 1 to 3. `trim` is the first round of a new manager, with a budget that nothing fits. */
   async function prepare(t: TestContext, home: TestHome) {
     t.mock.method(Date, 'now', () => Math.floor(home.fleet.wallClockMs))
     const cluster = () => home.store.cluster('demo') ?? assert.fail()
     home.store.putCluster({ ...cluster(), dataSinceMs: Date.now() })
+    // The base backup gets a chunk that no log changes.
+    await writeDurably(home.writer, put(FAR_BLOCK, 9))
+    await home.fleet.announced()
+    await until('the base backup is checked', async () => {
+      await home.pass(1)
+      return home.archives.records().some(({ checkedMs }) => checkedMs !== undefined)
+    })
     const times = [await home.archived(1), await home.archived(2), await home.archived(3)] as const
     await home.pass(10)
-    async function trim(settings: Partial<ClusterSettings> = { historyBudget: 1 }) {
-      home.store.putCluster({ ...cluster(), settings: { ...clusterRecord().settings, ...settings } })
-      const trimming = new HistoryTrimming({
+    const newManager = () =>
+      new HistoryTrimming({
         store: home.store,
         volumes: home.client.volumes,
         backups: () => home.archives.history,
-        usage: () => ({ ownBytes: 0, vdl: 0 }),
+        usage: () => ({ ownBytes: 2 ** 30, vdl: 0 }),
         disk: () => ({ bytes: 0, roomBytes: null }),
-        onShortened: () => assert.fail(),
+        onShortened: () => {},
         say: assert.fail,
       })
+    const isKept = (timeMs: number) =>
+      openHistoryView(home.client.volumes, cluster(), { timeMs }).then(
+        (view) => view.close().then(() => true),
+        () => false,
+      )
+    async function trim(settings: Partial<ClusterSettings> = { historyBudget: 1 }, trimming = newManager()) {
+      home.store.putCluster({ ...cluster(), settings: { ...clusterRecord().settings, ...settings } })
       await trimming.run()
       await trimming.settled()
-      const isKept = (timeMs: number) =>
-        openHistoryView(home.client.volumes, cluster(), { timeMs }).then(
-          (view) => view.close().then(() => true),
-          () => false,
-        )
       return {
         kept: await Promise.all(times.map(isKept)),
         offered: times.map((ms) => ms >= restorableSinceMs(cluster())),
       }
     }
-    return { cluster, times, trim }
+    const trimBefore = (timeMs: number) =>
+      trim({ historyBudget: 1, backtrackSeconds: Math.ceil((Date.now() - timeMs) / 1000) })
+    /** The path of the chunk with `FAR_BLOCK`. */
+    async function chunk(): Promise<string> {
+      const repository = await home.stores.readable(home.record.store)
+      const archive = new VolumeArchive(repository, volumeName(home.record.volume))
+      const chunks = await listRestoredChunks(repository, await archive.readBase(home.record.base ?? assert.fail()))
+      return home.files(RegExp(chunks.at(-1)?.id ?? assert.fail()))[0] ?? assert.fail()
+    }
+    /** Waits for the report of damage and for its repair, which must be the only events. */
+    async function repaired(): Promise<void> {
+      await until('the damage is reported', () => typeof home.record.problem === 'string', 5000)
+      assert.equal(home.archives.restorableUntilMs(home.record), null)
+      const time = await home.archived(4)
+      assert.ok(Number(home.archives.restorableUntilMs(home.record)) >= time)
+      assert.equal(await home.valueAt(null), 4)
+      await trim()
+      await home.check()
+      assert.match(home.events.join('\n'), /^.*backup is damaged, and begins again.*\n.*backup is repaired.*$/)
+    }
+    return { cluster, times, newManager, trim, trimBefore, chunk, repaired }
   }
   const [ALL, NONE] = [
     [true, true, true],
@@ -431,34 +488,163 @@ describe('a history budget', () => {
 
   it('applies only on request, spares the backtrack window, and leaves all times restorable', async (t) => {
     await using home = await TestHome.create()
-    const { cluster, times, trim } = await prepare(t, home)
+    const { cluster, times, trim, trimBefore } = await prepare(t, home)
     assert.deepEqual((await trim({})).kept, ALL)
-    const backtrackSeconds = Math.ceil((Date.now() - times[1]) / 1000)
-    assert.deepEqual((await trim({ historyBudget: 1, backtrackSeconds })).kept, [false, true, true])
+    assert.deepEqual((await trimBefore(times[1])).kept, [false, true, true])
     assert.deepEqual(await trim(), { kept: NONE, offered: ALL })
     assert.equal((await home.archives.history.pointAt(cluster(), times[1]))?.store, home.record.store)
     assert.equal(await home.valueAt(times[1]), 2)
+    assert.deepEqual(home.events, [])
 
     for (const path of home.files(/\/base-/)) rmSync(path)
     assert.deepEqual((await trim()).offered, NONE)
   })
 
-  it('trims nothing while the store is away, only up to a missing object, and nothing corrupt', async (t) => {
+  it('trims nothing while the store is away or refuses reads, which is not damage', async (t) => {
     await using home = await TestHome.create()
-    const { times, trim } = await prepare(t, home)
+    const { trim } = await prepare(t, home)
     renameSync(home.place, `${home.place}-away`)
     assert.deepEqual((await trim()).kept, ALL)
+    mkdirSync(home.place)
+    assert.deepEqual((await trim()).kept, ALL)
     renameSync(`${home.place}-away`, home.place)
+    const read = t.mock.method(FolderStore.prototype, 'read', () =>
+      Promise.reject(new StoreError('Unavailable', '503')),
+    )
+    assert.deepEqual((await trim()).kept, ALL)
+    read.mock.restore()
+    assert.deepEqual([await trim(), home.events], [{ kept: NONE, offered: ALL }, []])
+  })
 
-    const timeOf = (path: string): number => Number(path.split('-').at(-1))
-    const logs = home.files(/\/log-/).sort((a, b) => timeOf(a) - timeOf(b))
-    const missing = logs.find((path) => timeOf(path) >= times[1]) ?? assert.fail()
-    const content = readFileSync(missing)
-    rmSync(missing)
-    assert.deepEqual(await trim(), { kept: [false, true, true], offered: ALL })
+  it('trims only up to a gap that was reported, which is not damage', async (t) => {
+    await using home = await TestHome.create()
+    const { cluster, trim } = await prepare(t, home)
+    const { latestMs } = home.record
+    putArchiveRecord(home.store.database, { ...home.record, point: null })
+    await home.archived(4)
+    await home.pass(20)
+    assert.deepEqual([await trim(), home.events], [{ kept: NONE, offered: ALL }, []])
+    assert.ok(Number(cluster().pastSinceMs) <= Number(latestMs))
+  })
 
-    writeFileSync(missing, content.fill(0, 50, 60))
-    await home.check()
-    assert.deepEqual(await trim(), { kept: [false, true, true], offered: [false, true, true] })
+  for (const what of ['a missing chunk', 'an empty log object', 'a missing log object'] as const)
+    it(`trims nothing, and repairs the backup, when it finds ${what}`, async (t) => {
+      await using home = await TestHome.create()
+      const { times, trim, chunk, repaired } = await prepare(t, home)
+      const path = what === 'a missing chunk' ? await chunk() : logAt(home, times[1])
+      ;(what === 'an empty log object' ? empty : rmSync)(path)
+      assert.deepEqual(await trim(), { kept: ALL, offered: ALL })
+      await repaired()
+      assert.deepEqual((await trim()).kept, ALL)
+    })
+
+  it('finds missing log before the last base backup, but not log that expires during the listing', async (t) => {
+    await using home = await TestHome.create()
+    const { times, trim, repaired } = await prepare(t, home)
+    const addBase = async (): Promise<number> => {
+      putArchiveRecord(home.store.database, { ...home.record, logBytes: 2 ** 40 })
+      await home.archived(5)
+      return home.archived(6)
+    }
+    const between = await addBase()
+    await home.archived(7)
+    await addBase()
+    const { list } = VolumeArchive.prototype
+    const listing = t.mock.method(VolumeArchive.prototype, 'list', async function (this: VolumeArchive) {
+      listing.mock.restore()
+      const change = (_: unknown, changed: Partial<ArchiveRecord>) =>
+        void putArchiveRecord(home.store.database, { ...home.record, ...changed })
+      const expiry = { ...home, signal: new AbortController().signal, change, onBaseDeleted: () => {} }
+      await expireArchives(expiry, between + home.record.cluster.settings.backupRetentionDays * 86_400_000)
+      return list.call(this)
+    })
+    await trim()
+    assert.deepEqual([home.events, home.files(/\/log-/).some((path) => timeOf(path) < times[2])], [[], false])
+    rmSync(logAt(home, between))
+    await trim()
+    await repaired()
+  })
+
+  it('reads each log object once, also across starts', async (t) => {
+    await using home = await TestHome.create()
+    const { times, trim, trimBefore } = await prepare(t, home)
+    const read = t.mock.method(FolderStore.prototype, 'read')
+    await trimBefore(times[1])
+    await home.stop()
+    home.start()
+    assert.deepEqual((await trim()).kept, NONE)
+    const keys = read.mock.calls.map(({ arguments: [key] }) => key).filter((key) => key.includes('/log-'))
+    assert.deepEqual(keys, [...new Set(keys)])
+    for (const time of times) assert.ok(keys.some((key) => logAt(home, time).endsWith(key)))
+  })
+
+  it('finds a chunk that was lost since the last trim, unless listing the store is expensive', async (t) => {
+    await using home = await TestHome.create()
+    const { times, trimBefore, chunk } = await prepare(t, home)
+    const startedMs = performance.now()
+    const clock = t.mock.method(performance, 'now', () => startedMs)
+    const { listContent } = Repository.prototype
+    const listing = t.mock.method(Repository.prototype, 'listContent', function (this: Repository) {
+      clock.mock.mockImplementation(() => startedMs + 10)
+      return listContent.call(this)
+    })
+    await trimBefore(times[0])
+    assert.deepEqual([(await trimBefore(times[1])).kept, listing.mock.callCount()], [[false, true, true], 1])
+    clock.mock.mockImplementation(() => startedMs + 2000)
+    rmSync(await chunk())
+    assert.deepEqual((await trimBefore(times[2])).kept, [false, true, true])
+    assert.match(home.events.join(), /backup is damaged/)
+  })
+
+  it('offers what scarce space has deleted only when it is verified', async (t) => {
+    await using home = await TestHome.create()
+    const { cluster, times, newManager, trim } = await prepare(t, home)
+    await home.pass(60)
+    await home.archived(4)
+    const trimming = newManager()
+    const read = t.mock.method(FolderStore.prototype, 'read', () => new Promise(() => {}))
+    const timeout = t.mock.method(AbortSignal, 'timeout', () => {
+      const late = new AbortController()
+      setTimeout(() => late.abort(), REPORT_MS)
+      return late.signal
+    })
+    await trimming.shorten('full')
+    assert.ok(restorableSinceMs(cluster()) > times[0])
+    for (const { mock } of [read, timeout]) mock.restore()
+    await home.stop()
+    home.start()
+    const { kept, offered } = await trim({}, trimming)
+    assert.deepEqual([kept[0], offered], [false, ALL])
+  })
+
+  for (const what of ['a missing chunk', 'an empty log object'] as const)
+    it(`repairs the backup once when restores find ${what}, and no longer offers its times`, async (t) => {
+      await using home = await TestHome.create()
+      const { times, trim, chunk, repaired } = await prepare(t, home)
+      await trim()
+      if (what === 'a missing chunk') rmSync(await chunk())
+      else empty(logAt(home, times[1]))
+      const restore = () => home.createVolumeAt(times[2]).catch(() => {})
+      await restore()
+      await repaired()
+      assert.deepEqual((await trim()).offered, NONE)
+      await restore()
+      await pause(REPORT_MS)
+      assert.equal(home.events.length, 2)
+    })
+
+  it('trims nothing if the backup from before a backtrack is damaged, and reports that once', async (t) => {
+    await using home = await TestHome.create()
+    const { cluster, times, trim } = await prepare(t, home)
+    const { volumes } = home.client
+    const old = cluster().volume
+    await volumes.retire(old)
+    const volume = await volumes.branch(old)
+    home.store.putCluster({ ...cluster(), volume, formerVolumes: [{ volume: old, untilMs: Date.now() }] })
+    await home.archives.runSchedule(Date.now())
+    await home.fleet.pass(20_000)
+    empty(logAt(home, times[0]))
+    for (let i = 0; i < 2; i++) assert.deepEqual((await trim()).kept, ALL)
+    assert.match(home.events.join('\n'), /^The continuous backup of the times up to .* is damaged.*$/)
   })
 })

@@ -79,7 +79,6 @@ export class RegionArchives {
 
   constructor(options: RegionArchivesOptions) {
     this.#options = options
-    this.history = new ArchivedHistory(options)
     const { store, stores, onChange } = options
     this.#destination = new LogDestination({ database: store.database, stores, onDeletable: onChange })
     this.#jobs = new ArchiveJobs({
@@ -89,6 +88,7 @@ export class RegionArchives {
       change: (key, change) => this.#change(key, change),
       recordEvent: (...event) => this.#event(...event),
     })
+    this.history = new ArchivedHistory({ ...options, jobs: this.#jobs, signal: this.#stopped.signal })
     this.#lane = new JobLane((isDue) => this.#openingJob(isDue), options.logError)
   }
 
@@ -117,10 +117,10 @@ export class RegionArchives {
     return archiveRecords(this.#options.store.database)
   }
 
-  /** @returns the time up to which an archive can restore all changes; null if it cannot restore any */
+  /** @returns the time up to which an archive can restore all changes; null if it cannot restore any, or is damaged */
   restorableUntilMs(key: ArchiveKey): number | null {
     const record = this.#record(key)
-    const untilMs = record === undefined ? null : restorableUntilMs(record)
+    const untilMs = record === undefined || typeof record.problem === 'string' ? null : restorableUntilMs(record)
     const isFollowed = record?.state.is === 'active' && record.store === this.#options.stores.current
     const { storedAtMs = 0 } = (isFollowed && this.#followed.get(key.volume)) || {}
     return untilMs && Math.max(untilMs, storedAtMs)
@@ -197,7 +197,7 @@ export class RegionArchives {
   #event(kind: EventKind, record: ArchiveRecord, details: Readonly<Record<string, string>> = {}): void {
     const { scope, store, stores } = this.#options
     if (kind === 'backupGap') stores.failures.count(record.cluster, 'gap')
-    const { name } = this.#clusterOf(record) ?? record.cluster
+    const { name } = this.#clusterOf(record) ?? store.clusterById(record.cluster.resourceId) ?? record.cluster
     recordBackupEvent({ scope, database: store.database }, kind, { ...ownedBy(record.account), name }, details)
   }
 

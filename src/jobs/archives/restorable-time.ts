@@ -1,5 +1,8 @@
 /** The latest time that an archive can restore. `latestMs` alone also counts log that has no base backup before it. Pure. */
+import type { UploadedTimes } from '../../backup/archive/archive-check.ts'
 import type { ArchiveRecord } from '../snapshots/archive-records.ts'
+
+const DAY_MS = 86_400_000
 
 /** Whether the log that is collected now continues a base backup in the store. */
 export const isChainRestorable = ({ point, base, wantedBase, brokenAtMs }: ArchiveRecord): boolean =>
@@ -9,6 +12,21 @@ export const isChainRestorable = ({ point, base, wantedBase, brokenAtMs }: Archi
 export function restorableUntilMs(record: ArchiveRecord): number | null {
   if (record.earliestMs === null) return null
   return isChainRestorable(record) ? record.latestMs : (record.brokenAtMs ?? record.latestMs)
+}
+
+/**
+ * Returns the times that the store must have without a gap. They begin after all gaps and damage that were reported, and after what
+ * may have expired.
+ * @returns undefined while there is no chain, or its base is not stored yet
+ */
+export function uploadedTimes(record: ArchiveRecord, nowMs: number): UploadedTimes | undefined {
+  const { state, point, base, chainSinceMs, earliestMs, latestMs, cluster } = record
+  if (state.is !== 'active' || point === null || base === null || !isChainRestorable(record)) return undefined
+  // A base may be stored before the log that leads to it. A time after `point` is of an earlier chain, whose clock was ahead.
+  const hasLogAfterBase = latestMs !== null && base.timeMs < latestMs && latestMs <= point.timeMs
+  if (!hasLogAfterBase) return { fromMs: base.timeMs, untilMs: base.timeMs }
+  const expiredMs = Math.max(earliestMs ?? 0, nowMs - cluster.settings.backupRetentionDays * DAY_MS)
+  return { fromMs: Math.max(chainSinceMs ?? base.timeMs, expiredMs), untilMs: latestMs }
 }
 
 /** Sets `brokenAtMs` when a chain ends, and removes it when the next one has its base backup. */

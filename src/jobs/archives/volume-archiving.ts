@@ -153,7 +153,7 @@ export class VolumeArchiving {
     this.#hasTriedBranchPoint = true
     if (branchPoint === null) return undefined
     const point = { id: this.#system.newId(), lsn: branchPoint, timeMs: record.former.untilMs }
-    await requestBase(this.#dependencies, point, { point })
+    await requestBase(this.#dependencies, point, { point, chainSinceMs: point.timeMs })
     return point
   }
 
@@ -166,7 +166,7 @@ export class VolumeArchiving {
     // Everything at this point was written before.
     const timeMs = Math.ceil(nowMs + this.#system.now() - startedMs)
     const point = { id: this.#system.newId(), lsn: end, timeMs }
-    await requestBase(this.#dependencies, point, { point })
+    await requestBase(this.#dependencies, point, { point, chainSinceMs: point.timeMs })
     return point
   }
 

@@ -8,7 +8,10 @@ export const volumeBackups = (
   archives: RegionArchives,
 ): ClusterLoopDependencies['snapshots'] => ({
   createBeforeUpgrade: (cluster, to) => snapshots.createBeforeUpgrade(cluster, to),
-  restoreVolume: (cluster, isWanted) => snapshots.restoreVolume(cluster, isWanted),
+  restoreVolume: (cluster, isWanted) =>
+    archives.history.watchRestore(cluster.restoredFrom, cluster.isTemporary !== true, () =>
+      snapshots.restoreVolume(cluster, isWanted),
+    ),
   releaseVolume: async (volume) => {
     if (!(await snapshots.releaseVolume(volume))) return false
     await archives.releaseVolume(volume)

@@ -46,6 +46,10 @@ export interface ArchiveRecord extends Owned {
    */
   readonly earliestMs: number | null
   readonly latestMs: number | null
+  /** The time of the first base after the last gap. Missing if an earlier release has stored that base. */
+  readonly chainSinceMs?: number
+  /** The point up to which log was read back and bases were found complete, before history was trimmed. */
+  readonly intactUntil?: ArchivePoint
   /** The latest restorable time, while the log after a gap or after damage has no base yet. */
   readonly brokenAtMs?: number
   /** The last time whose data was compared with the volume. */

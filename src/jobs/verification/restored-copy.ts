@@ -1,5 +1,6 @@
 /** Restores a continuous backup into a temporary cluster on the host of the control plane, and lets its engine check it. */
 
+import { findGap } from '../../backup/archive/archive-check.ts'
 import { findChains, lastPoint } from '../../backup/archive/archive-objects.ts'
 import { VolumeArchive } from '../../backup/archive/volume-archive.ts'
 import { completeRestore } from '../../backup/snapshots/snapshot-restore.ts'
@@ -18,7 +19,7 @@ import { unlessAborted } from '../../system/time/unless-aborted.ts'
 import { within } from '../../system/time/within.ts'
 import { UserError } from '../../system/user-error.ts'
 import type { Volumes } from '../../volume/volumes.ts'
-import { isChainRestorable } from '../archives/restorable-time.ts'
+import { uploadedTimes } from '../archives/restorable-time.ts'
 import { describeArchived } from '../archives/stored-archives.ts'
 import { type ExportClusters, removeTemporaryClusters } from '../exports/region-exports.ts'
 import type { ArchiveRecord } from '../snapshots/archive-records.ts'
@@ -62,15 +63,14 @@ const nextChange = ({ loops }: ExportClusters): Promise<void> => within(CHECK_MS
 /** @throws StoreError, also if the store has less than the region has uploaded */
 async function readArchive({ stores }: CopyDependencies, record: ArchiveRecord) {
   const archive = new VolumeArchive(await stores.readable(record.store), volumeName(record.volume))
-  const chain = findChains(await archive.list()).at(-1)
-  const uploadedMs = isChainRestorable(record) ? (record.latestMs ?? 0) : 0
+  const chains = findChains(await archive.list())
+  const chain = chains.at(-1)
   if (chain === undefined) throw new StoreError('NotFound', 'the backup store has no base backup of the cluster')
+  // Only the latest state is verified.
+  const uploaded = uploadedTimes(record, Date.now())
+  const gap = findGap(chains, uploaded && { ...uploaded, fromMs: uploaded.untilMs })
+  if (gap !== undefined) throw gap
   const dataMs = lastPoint(chain).timeMs
-  if (dataMs < uploadedMs)
-    throw new StoreError(
-      'NotFound',
-      `objects are missing that are needed to restore ${new Date(uploadedMs).toISOString()}`,
-    )
   return { dataMs, described: await describeArchived(archive) }
 }
 

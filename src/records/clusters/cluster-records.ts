@@ -242,7 +242,7 @@ export interface ClusterRecord extends Owned {
   readonly dataSinceMs?: number
   /** The start of the history in the volumes if that is later than the settings say: it was trimmed, or the settings were different. */
   readonly pastSinceMs?: number
-  /** Times that the backup store has without a gap. They extend the history if they reach `pastSinceMs`. */
+  /** Times whose objects in the backup store were verified. They extend the history if they reach `pastSinceMs`. */
   readonly storedHistory?: TimeRange
   /** Whether it was reported that less history exists than the backtrack window requires. */
   readonly hasShortBacktrackWindow?: boolean

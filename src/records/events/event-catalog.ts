@@ -315,6 +315,12 @@ export const EVENTS = {
     'backup',
     'The continuous backup is damaged, and begins again with a base backup: {reason}.',
   ),
+  endedBackupDamaged: event(
+    'BOREALIS-EVENT-0545',
+    'db-cluster',
+    'backup',
+    'The continuous backup of the times up to {time} is damaged, and has ended, so it cannot be repaired: {reason}.',
+  ),
   backupRepaired: event(
     'BOREALIS-EVENT-0041',
     'db-cluster',
