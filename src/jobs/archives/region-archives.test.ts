@@ -470,7 +470,7 @@ describe('a history budget', () => {
     }
     /** Waits for the report of damage and for its repair, which must be the only events. */
     async function repaired(): Promise<void> {
-      await until('the damage is reported', () => typeof home.record.problem === 'string', 5000)
+      await until('the damage is reported', () => typeof home.record.problem === 'string')
       assert.equal(home.archives.restorableUntilMs(home.record), null)
       const time = await home.archived(4)
       assert.ok(Number(home.archives.restorableUntilMs(home.record)) >= time)
@@ -573,7 +573,9 @@ describe('a history budget', () => {
     await home.stop()
     home.start()
     assert.deepEqual((await trim()).kept, NONE)
-    const keys = read.mock.calls.map(({ arguments: [key] }) => key).filter((key) => key.includes('/log-'))
+    // Uploads read their objects from another directory.
+    const inStore = read.mock.calls.filter((call) => (call.this as FolderStore).location === home.place)
+    const keys = inStore.map(({ arguments: [key] }) => key).filter((key) => key.includes('/log-'))
     assert.deepEqual(keys, [...new Set(keys)])
     for (const time of times) assert.ok(keys.some((key) => logAt(home, time).endsWith(key)))
   })
@@ -613,8 +615,9 @@ describe('a history budget', () => {
     for (const { mock } of [read, timeout]) mock.restore()
     await home.stop()
     home.start()
-    const { kept, offered } = await trim({}, trimming)
-    assert.deepEqual([kept[0], offered], [false, ALL])
+    // It pauses after each listing.
+    await until('the times are offered', async () => (await trim({}, trimming)).offered.every(Boolean))
+    assert.equal((await trim({})).kept[0], false)
   })
 
   for (const what of ['a missing chunk', 'an empty log object'] as const)
