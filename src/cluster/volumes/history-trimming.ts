@@ -86,16 +86,16 @@ interface MeasuredCluster extends Measurement {
 }
 
 interface Listing extends StoredListing {
-  /** Those whose change makes the listing outdated. */
+  /** The facts whose change makes the listing outdated. */
   readonly facts: string
 }
 
-/** What the store can restore before a time. */
+/** The verified times that the store can restore before `startMs`. */
 interface Audit {
   readonly startMs: number
   readonly storedHistory: TimeRange | undefined
   readonly facts: string
-  /** On the monotonic clock. */
+  /** A time of the monotonic clock. */
   readonly atMs: number
 }
 

@@ -54,7 +54,7 @@ export class TrimVerification {
   readonly #signal: AbortSignal
   readonly #bases = new SerialQueue()
   readonly #log = new SerialQueue()
-  /** On the monotonic clock. */
+  /** The time of the next repeated check, on the monotonic clock. */
   #recheckAtMs = 0
 
   constructor(signal: AbortSignal) {
