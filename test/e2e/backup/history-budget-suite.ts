@@ -1,13 +1,14 @@
 /** A time that was trimmed from an encrypted cluster's volume gives the right rows in every way, on six copies. */
 
 import assert from 'node:assert/strict'
-import { mkdtempSync, renameSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, afterEach, before, it } from 'node:test'
 import { homeAt } from '../../../src/host/home/home.ts'
 import { listVolumes } from '../../../src/volume/records/registry-cells.ts'
 import { RegistryFile } from '../../../src/volume/registry/real-registry-file.ts'
+import { clusterEvents } from '../../support/region/cluster-events.ts'
 import { HistoryCluster, type Mark, slowly } from '../../support/region/history-cluster.ts'
 import { RegionHome } from '../../support/region/region-home.ts'
 
@@ -138,5 +139,27 @@ export function historyBudgetSuite(engine: 'postgres' | 'mysql'): void {
     await home.up()
     await slowly('the earliest time moves', async () => (await shop.earliest()) > second.time)
     await refused(/needs a backup store/, 'cluster', 'modify', 'shop', '--history-budget', 'auto')
+    await refused(/cluster branch shop NEW --at/, 'diff', 'shop', '--from', first.time)
+  })
+
+  it('offers the times before the backtrack again when the region returns to its store', async () => {
+    await home.down()
+    home.environment.BOREALIS_BACKUP_STORE = store
+    await home.up()
+    await slowly('the earliest time moves back', async () => (await shop.earliest()) < first.time)
+  })
+
+  it('repairs the backup when a query finds it corrupt, and no longer offers its trimmed times', async () => {
+    const paths = readdirSync(join(store, 'data'), { recursive: true, encoding: 'utf8' }).map((key) =>
+      join(store, 'data', key),
+    )
+    // Indexes are smaller than chunks.
+    for (const path of paths.filter((each) => statSync(each).size > 100_000)) writeFileSync(path, '')
+    await assert.rejects(shop.rows(second.time), /cannot be restored from the backup store/)
+    await slowly('it is repaired', async () => (await clusterEvents(home, 'shop', 'backupRepaired')).length > 0)
+    await slowly('the earliest time moves', async () => (await shop.earliest()) > second.time)
+    await assert.rejects(shop.rows(second.time))
+    await home.succeeds('backup', 'verify', 'shop')
+    assert.equal((await clusterEvents(home, 'shop', 'backupDamaged')).length, 1)
   })
 }
