@@ -44,19 +44,22 @@ const RECORD_START_BYTES = 12
 
 /** The forms of a compressed number, by its first byte (`mach0data.ic`). Undo tablespaces have numbers just below 2^32. */
 const FORMS = [
-  { below: 0x80, bytes: 1, bits: 7, base: 0 },
-  { below: 0xc0, bytes: 2, bits: 14, base: 0 },
-  { below: 0xe0, bytes: 3, bits: 21, base: 0 },
-  { below: 0xf0, bytes: 4, bits: 28, base: 0 },
-  { below: 0xf8, bytes: 5, bits: 32, base: 0 },
-  { below: 0xfc, bytes: 2, bits: 10, base: 2 ** 32 - 2 ** 10 },
-  { below: 0xfe, bytes: 3, bits: 17, base: 2 ** 32 - 2 ** 17 },
-  { below: 0x100, bytes: 4, bits: 24, base: 2 ** 32 - 2 ** 24 },
+  { below: 0x80, bytes: 1, values: 2 ** 7, base: 0 },
+  { below: 0xc0, bytes: 2, values: 2 ** 14, base: 0 },
+  { below: 0xe0, bytes: 3, values: 2 ** 21, base: 0 },
+  { below: 0xf0, bytes: 4, values: 2 ** 28, base: 0 },
+  { below: 0xf8, bytes: 5, values: 2 ** 32, base: 0 },
+  { below: 0xfc, bytes: 2, values: 2 ** 10, base: 2 ** 32 - 2 ** 10 },
+  { below: 0xfe, bytes: 3, values: 2 ** 17, base: 2 ** 32 - 2 ** 17 },
+  { below: 0x100, bytes: 4, values: 2 ** 24, base: 2 ** 32 - 2 ** 24 },
 ] as const
+const FORM_OF_BYTE = Array.from({ length: 0x100 }, (_, byte) => FORMS.find(({ below }) => byte < below)!)
 
-function compressedNumber(log: Buffer, at: number): { readonly value: number; readonly end: number } {
-  const { bytes, bits, base } = FORMS.find(({ below }) => log[at]! < below)!
-  return { value: base + (log.readUIntBE(at, bytes) % 2 ** bits), end: at + bytes }
+const numberEnd = (log: Buffer, at: number): number => at + FORM_OF_BYTE[log[at]!]!.bytes
+
+function compressedNumber(log: Buffer, at: number): number {
+  const { bytes, values, base } = FORM_OF_BYTE[log[at]!]!
+  return base + (log.readUIntBE(at, bytes) % values)
 }
 
 /** Skips records whose numbers may continue in the next block. */
@@ -67,9 +70,9 @@ function pagesOfBlock(log: Buffer, block: number): PageId[] {
   for (let at = block + BLOCK.records; at + RECORD_START_BYTES <= end; at++) {
     const type = log[at]! & TYPE_MASK
     if (at === first ? TYPES_WITHOUT_PAGE.includes(type) : !changesRows(type)) continue
-    const space = compressedNumber(log, at + 1)
-    const page = compressedNumber(log, space.end)
-    if (at === first || log[page.end] === ROW_CHANGE_MARK) pages.push({ space: space.value, page: page.value })
+    const pageAt = numberEnd(log, at + 1)
+    if (at === first || log[numberEnd(log, pageAt)] === ROW_CHANGE_MARK)
+      pages.push({ space: compressedNumber(log, at + 1), page: compressedNumber(log, pageAt) })
   }
   return pages
 }
