@@ -63,6 +63,22 @@ describe('flush', () => {
     )
   })
 
+  for (const { bytes, deltasMax } of [
+    { bytes: 64, deltasMax: 16 },
+    { bytes: 700, deltasMax: 8 },
+  ])
+    it(`writes an image after ${deltasMax} deltas with moves of ${bytes} bytes`, () => {
+      const w = new Workload({ blockBytes: 8192 })
+      const dice = new Dice(bytes)
+      w.full(5, 1)
+      for (let i = 0; i < 40; i++) {
+        w.insert(5, bytes, dice)
+        if (i % 3 === 0) w.flush()
+      }
+      for (const point of w.points) w.check(5, point)
+      equal(Math.max(...w.points.map((point) => w.read(5, point).deltas)), deltasMax)
+    })
+
   it('splits its files by block, and writes in slices', () => {
     const w = new Workload({ layerBytes: 2048 })
     const dice = new Dice(9)

@@ -1,10 +1,10 @@
 /** Writes a frozen memtable to layers. */
 import { invariant, VolumeError } from '../../protocol/errors.ts'
 import { CONTROL_BLOCK, lsn } from '../../protocol/lsn.ts'
-import { RecordKind } from '../../protocol/record.ts'
+import { FLAG_MOVES, RecordKind } from '../../protocol/record.ts'
 import { sortBlocks } from './block-order.ts'
 import { Chain } from './chain.ts'
-import { entryKind, entryLsn, entryVisibleFrom } from './entry.ts'
+import { entryFlags, entryKind, entryLength, entryLsn, entryVisibleFrom } from './entry.ts'
 import { BLOCK_END } from './layer-file.ts'
 import type { LayerEdit, LayerRef } from './layer-ref.ts'
 import type { LayerSet } from './layer-set.ts'
@@ -16,6 +16,17 @@ import { type ParentRead, readVersion } from './read-block.ts'
 const BLOCKS_PER_SLICE = 256
 /** An image counts as this many blocks, because it needs a read. */
 const IMAGE_WEIGHT = 20
+
+/**
+ * A large delta with moves takes nearly as long to apply as a whole block, and a recovery reads most pages of a busy database. So
+ * such a delta ends a run earlier. Smaller ones do not, as the images would be most of their history.
+ */
+const LARGE_DELTA = { blockShareMin: 1 / 16, runMax: DELTAS_MAX / 2 }
+
+function runMax(view: DataView, at: number, blockBytes: number): number {
+  const isLarge = entryLength(view, at) >= blockBytes * LARGE_DELTA.blockShareMin
+  return isLarge && entryFlags(view, at) & FLAG_MOVES ? LARGE_DELTA.runMax : DELTAS_MAX
+}
 
 export interface FlushSetting {
   /** The memtable must be frozen, and all its records must be durable in the volume, as layers are never truncated. */
@@ -76,7 +87,8 @@ export function* flush(setting: FlushSetting): Generator<void, LayerEdit> {
         const at = chain.at[i]!
         writer.append(block, chain.bytes[i]!, view, at)
         run = isDelta(chain, i) ? run + 1 : 0
-        if (run > DELTAS_MAX && !(i > 0 && entryLsn(chain.views[i - 1]!, chain.at[i - 1]!) === entryLsn(view, at))) {
+        const isLong = run > runMax(view, at, blockBytes)
+        if (isLong && !(i > 0 && entryLsn(chain.views[i - 1]!, chain.at[i - 1]!) === entryLsn(view, at))) {
           const version = entryLsn(view, at)
           const below = readIfPossible(setting, () => readVersion(source, block, lsn(version)))
           if (below !== undefined) {

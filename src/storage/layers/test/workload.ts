@@ -6,12 +6,14 @@ import { deepEqual, equal, ok } from 'node:assert/strict'
 import { compress } from '../../../protocol/compression.ts'
 import { diff } from '../../../protocol/delta.ts'
 import { CONTROL_BLOCK, groupIndex, type Lsn, lsn, volumeId } from '../../../protocol/lsn.ts'
+import { diffWithMoves } from '../../../protocol/moves.ts'
 import { decodePages, PagesEncoder } from '../../../protocol/pages.ts'
 import {
   controlPayload,
   decodeRecord,
   encodeRecord,
   FLAG_COMPRESSED,
+  FLAG_MOVES,
   FLAG_SPARSE,
   RecordKind,
   type RedoRecord,
@@ -208,6 +210,18 @@ export class Workload {
     const payload = out.slice(0, diff(last.bytes ?? new Uint8Array(this.blockBytes), next, out))
     const end = this.head + recordBytes(payload.length)
     const part = { kind: RecordKind.DELTA, flags: 0, block, payload, prev: last.lsn }
+    this.#commit([part], [end], [{ block, lsn: end, bytes: next }])
+  }
+
+  /** One mini-transaction of one DELTA record with moves, which inserts random bytes at the start of the block. */
+  insert(block: number, bytes: number, dice: Dice): void {
+    const last = this.#last(block)
+    const before = last.bytes ?? new Uint8Array(this.blockBytes)
+    const next = before.map((_, i) => (i < bytes ? dice.below(256) : before[i - bytes]!))
+    const out = new Uint8Array(this.blockBytes)
+    const payload = out.slice(0, diffWithMoves(before, next, out))
+    const end = this.head + recordBytes(payload.length)
+    const part = { kind: RecordKind.DELTA, flags: FLAG_MOVES, block, payload, prev: last.lsn }
     this.#commit([part], [end], [{ block, lsn: end, bytes: next }])
   }
 
