@@ -18,8 +18,8 @@ const BLOCKS_PER_SLICE = 256
 const IMAGE_WEIGHT = 20
 
 /**
- * A large delta with moves takes nearly as long to apply as a whole block, and a recovery reads most pages of a busy database. So
- * such a delta ends a run earlier. Smaller ones do not, as the images would be most of their history.
+ * Applying large deltas with moves takes half of a node's time in the recovery of a busy database, so such a delta ends a run
+ * earlier. Smaller ones do not, as the images would be most of their history.
  */
 const LARGE_DELTA = { blockShareMin: 1 / 16, runMax: DELTAS_MAX / 2 }
 
