@@ -26,9 +26,9 @@ export interface PromotionPlan {
   isContinuation(path: string): boolean
   /** Whether a folder contains exactly the reader's names afterwards. Others keep names that only the volume has. */
   isMirrored(folder: string): boolean
-  /** The numbers of the pages in a file of this size that the volume may need. */
-  changedPages(path: string, bytes: number): readonly number[]
-  /** Whether the volume may need a page of the reader. It saves reading the volume's. */
+  /** The numbers of the pages in a file of this size that the volume may need. The first call reads the log. */
+  changedPages(path: string, bytes: number): Promise<readonly number[]>
+  /** Whether the volume may need a page of the reader. It tells for one page what `changedPages` tells for all. */
   mayReplace(page: Uint8Array): boolean
   replaces(page: Uint8Array, stored: Uint8Array): boolean
   /** Whether a recovery from the volume's last checkpoint reads this part of the log. */

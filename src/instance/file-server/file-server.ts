@@ -18,6 +18,7 @@ import { VolumeError } from '../../protocol/errors.ts'
 import { lsn } from '../../protocol/lsn.ts'
 import { RealFile } from '../../storage/disk/real-file.ts'
 import { BlockCipher } from '../../system/crypto/block-cipher.ts'
+import { logWithTime } from '../../system/log-line.ts'
 import { saveCompiledCode } from '../../system/process/compile-cache.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { openRegistry, preloadEtcd } from '../../volume/registry/real-registry.ts'
@@ -333,6 +334,8 @@ export class FileServer {
     this.#mount = undefined
     await mount.leave(true)
     const { changedNames, pages, deferred } = await switchFiles(reader, opened, () => {
+      const count = pages.values().reduce((sum, each) => sum + each.count, 0)
+      logWithTime(`promotion in place: the first checkpoint has ended, after ${count} pages of the overlay`)
       this.#report()
       reader.close().catch((error: unknown) => this.#onError("closing the reader's view", error))
       ftruncate(turn.descriptors[0]!, 0, (error) => error && this.#onError('deleting the overlay', error))
@@ -344,8 +347,7 @@ export class FileServer {
     this.#serve({ ...turn, generation: turn.generation + 1 }, settings, { cachesPages: settings.cachesPages })
     for (const name of changedNames) await forgetName(turn.fd, name)
     this.#report()
-    const count = pages.values().reduce((sum, each) => sum + each.count, 0)
-    return `${count} pages and ${deferred.size} files follow with the first checkpoint`
+    return `changed pages and ${deferred.size} files follow with the first checkpoint`
   }
 
   // -------------------------------------------------------------- reports

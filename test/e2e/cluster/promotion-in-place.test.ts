@@ -60,6 +60,8 @@ describe('promotion in place', { skip }, () => {
     await cluster.query(reader, 'CHECKPOINT')
     await runLoad(150)
     for (const statement of [
+      // A record that spans WAL files must not hide later ones.
+      `SELECT pg_logical_emit_message(true, 'long', repeat('x', 9000000))`,
       'CREATE TABLE later AS SELECT n, md5(n::text) FROM generate_series(1, 100000) n',
       'CREATE INDEX ON later (md5)',
       'DELETE FROM later WHERE n > 60000',
@@ -73,9 +75,10 @@ describe('promotion in place', { skip }, () => {
     await cluster.succeeds('cluster', 'branch', 'demo', 'recovered')
     const [accounts] = await cluster.query(reader, `SELECT pg_relation_filepath('accounts') AS path`)
     dropHalfPages(join(dataDirectoryOf(cluster.folderOf(reader)), `${accounts?.path}`))
+    const wholeLog = cluster.watchLog(reader)
     const { next, log } = await failOver(writer, reader)
     assert.equal(next.enginePid, reader.enginePid, log)
-    assert.match(log, /^[1-9]\d+ pages and ([2-9]|\d\d+) files follow/m)
+    assert.match(log, /^changed pages and ([2-9]|\d\d+) files follow/m)
 
     // Values that need no WAL record would be returned again after a crash.
     assert.deepEqual(await cluster.query(next, 'SELECT last_value::int, log_cnt::int FROM numbers'), [
@@ -85,6 +88,7 @@ describe('promotion in place', { skip }, () => {
     // The promoted instance could read from caches what its volume lacks.
     await cluster.query(next, 'CHECKPOINT')
     await cluster.succeeds('cluster', 'branch', 'demo', 'promoted')
+    assert.match(wholeLog().join('\n'), /after [1-9]\d+ pages of the overlay/)
     const copies = [await cluster.home.writer('recovered'), await cluster.home.writer('promoted')]
     // Reading prunes the earlier comments.
     await cluster.query(copies[0]!, 'SELECT max(description) FROM pg_description')

@@ -1,4 +1,5 @@
 /** Decides what a reader's files contribute to the volume when its PostgreSQL is promoted in place (docs/spec/promotion.md). */
+import { SerialQueue } from '../../../system/time/serial-queue.ts'
 import { EngineError } from '../../interface/engine-error.ts'
 import type { DataFiles } from '../../interface/file-rules.ts'
 import { DIVERGED_READER, type Origin, type PromotionPlan } from '../../interface/promotion-plan.ts'
@@ -12,11 +13,11 @@ import {
   walFileBytes,
 } from './control-file.ts'
 import { CONTROL_FILE, WAL_FOLDER } from './data-directory-names.ts'
-import { readControl, readWal } from './redo-ahead.ts'
+import { readControl, readWal, readWalTail, type WalFiles } from './redo-ahead.ts'
 import { isRelation, isRelationFolder } from './relation-names.ts'
 import { SCRATCH_PATHS } from './scratch.ts'
 import { hasWritersMaps, pageLsn } from './visibility-maps.ts'
-import { WalBlocks } from './wal-blocks.ts'
+import { type PageReference, WalBlocks } from './wal-blocks.ts'
 import { walFileAt, walFileOf, walLsnText } from './wal-position.ts'
 
 /** Folders whose pages have no LSN, and are not named in the WAL. */
@@ -78,6 +79,28 @@ export async function recoveringBytes(files: DataFiles): Promise<number> {
   return Math.max(1, needed.size) * fileBytes
 }
 
+/** Returns a function for the pages of a file that the WAL names. Its first call reads the WAL, which takes seconds. */
+function loggedPagesOf(files: DataFiles, redo: number, end: number, fileBytes: number) {
+  // Without the files that the promoted engine adds.
+  const names = files.names(WAL_FOLDER)?.filter((name) => name.slice(8) <= walFileAt(BigInt(end - 1), fileBytes))
+  const former: WalFiles = {
+    names: (path) => (path === WAL_FOLDER ? names : undefined),
+    file: (path) => files.file(path),
+  }
+  const reads = new SerialQueue()
+  let logged: ReadonlyMap<string, readonly PageReference[]> | undefined
+  const read = async () => {
+    const wal = await readWal(former, new WalBlocks(redo, { includesNew: true }), fileBytes)
+    if (wal.endLsn(fileBytes) !== end) refuse(`the WAL has a gap before ${walLsnText(BigInt(end))}`)
+    return Map.groupBy(wal.pages, ({ file }) => file)
+  }
+  return (path: string): Promise<number[]> =>
+    reads.run(async () => {
+      logged ??= await read()
+      return logged.get(path)?.map(({ page }) => page) ?? []
+    })
+}
+
 /** `PromotionRules.plan` */
 export async function planPromotion(files: DataFiles, reader: DataFiles): Promise<PromotionPlan> {
   const control = (await readControl(files)) ?? refuse('the volume has no control file')
@@ -91,10 +114,10 @@ export async function planPromotion(files: DataFiles, reader: DataFiles): Promis
   if (hasEntries(files, 'pg_twophase')) refuse('the writer has prepared transactions')
 
   const fileBytes = walFileBytes(control)
-  const wal = await readWal(files, new WalBlocks(redo, { includesNew: true }), fileBytes)
-  if (wal.hasSkippedRecord) refuse('the WAL has a very long record')
-  const end = wal.endLsn(fileBytes)
-  const logged = Map.groupBy(wal.pages, ({ file }) => file)
+  const tail = await readWalTail(files, redo, fileBytes)
+  if (tail.hasSkippedRecord) refuse('the end of the WAL has a very long record')
+  const end = tail.endLsn(fileBytes)
+  const loggedPages = loggedPagesOf(files, redo, end, fileBytes)
   const [firstFile, lastFile] = [walFileAt(BigInt(redo), fileBytes), walFileAt(BigInt(end - 1), fileBytes)]
   return {
     position: walLsnText(BigInt(end)),
@@ -103,7 +126,7 @@ export async function planPromotion(files: DataFiles, reader: DataFiles): Promis
     originOf,
     isContinuation: (path) => isRelation(path) && path.includes('.'),
     isMirrored: (folder) => folder === 'base' || isRelationFolder(folder) || isScratch(folder),
-    changedPages: (path, bytes) => (bytes === PAGE_BYTES ? [0] : (logged.get(path)?.map(({ page }) => page) ?? [])),
+    changedPages: async (path, bytes) => (bytes === PAGE_BYTES ? [0] : loggedPages(path)),
     mayReplace: (page) => pageLsn(page) > redo || isSequence(page),
     replaces: (page, stored) => pageLsn(page) >= pageLsn(stored),
     isNeededLog(path) {

@@ -73,7 +73,7 @@ export async function readLoggedPages(files: WalFiles): Promise<readonly PageRef
   const control = await readControl(files)
   const redo = control && redoStart(control)
   if (control === undefined || redo === undefined) return []
-  const wal = new WalBlocks(redo, { includesNew: true, includesLong: true })
+  const wal = new WalBlocks(redo, { includesNew: true })
   return (await readWal(files, wal, walFileBytes(control))).pages
 }
 
@@ -97,6 +97,21 @@ export async function readWal(
       if (!wal.add(bytes.subarray(at, at + WAL_PAGE_BYTES), lsn)) return wal
   }
   return wal
+}
+
+/**
+ * Reads only the last WAL files, going back until they contain a record. Later ones may be preallocated, or have only the middle
+ * of an unfinished record.
+ */
+export async function readWalTail(files: WalFiles, redo: number, fileBytes: number): Promise<WalBlocks> {
+  const last = walFiles(files, fileBytes)
+    .keys()
+    .reduce((a, b) => Math.max(a, b), 0)
+  for (let count = 1; ; count *= 2) {
+    const from = Math.max(redo, (last + 1 - count) * fileBytes)
+    const wal = await readWal(files, new WalBlocks(from), fileBytes)
+    if (from === redo || wal.endLsn(fileBytes) > 0) return wal
+  }
 }
 
 /** WAL files by number, each from the latest timeline that contains it. */

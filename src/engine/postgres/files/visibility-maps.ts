@@ -54,7 +54,6 @@ export async function prepareReaderMaps(directory: string, account: Account | un
   const redo = redoStart(control)
   if (redo !== undefined) {
     const wal = await readWal(await openWal(directory), new WalBlocks(redo), walFileBytes(control))
-    if (wal.hasSkippedRecord) return undefined
     for (const page of wal.pages) if (page.file.includes('_vm')) await lowerPageLsn(directory, page, redo)
   }
   await replaceOwned(below(directory, READER_START), control, account)

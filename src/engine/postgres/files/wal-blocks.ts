@@ -4,7 +4,7 @@
  * This only uses parts of the WAL format that are the same in PostgreSQL 14 to 18: page headers, record headers, and the block
  * references before a record's data (`xlog_internal.h`, `xlogrecord.h`).
  *
- * Hot path (`npm run bench -- sustained --recovery`): a failover waits for millions of records, so none allocates memory.
+ * Hot path (`npm run bench -- sustained --recovery`): a recovery waits for millions of records, so none allocates memory.
  */
 import { crc32c } from './control-file.ts'
 
@@ -23,9 +23,11 @@ const RESOURCE_MANAGER_AT = 17
 const CHECKSUM_AT = 20
 /**
  * Four times 32 pages. Longer records are commits with very many subtransactions, logical messages, or invalid. The beginning
- * of an incomplete record is copied with each page, so parsing a long one would block the file server.
+ * of an incomplete record is copied with each page, so only the block references of a long one are read.
  */
 const RECORD_BYTES_MAX = 1 << 20
+/** The record header and 33 block references fit into this. */
+const HEADERS_BYTES_MAX = 1024
 /** PostgreSQL's own limit (`XLogRecordMaxSize`). */
 const RECORD_BYTES_LIMIT = 1020 * 1024 * 1024
 /** A record of RM_XLOG_ID with XLOG_SWITCH: the rest of the file is empty. */
@@ -106,7 +108,7 @@ const isIntact = ({ bytes }: ParsedRecord): boolean =>
 export class WalBlocks {
   /** The LSN at which the recovery starts. */
   readonly redo: number
-  /** Whether parsing has ended at a record that is too long. */
+  /** Whether the data of a long record was skipped. `endLsn` may then be too low. */
   hasSkippedRecord = false
   #compressed: number = IMAGE_IS_COMPRESSED.since15
   readonly #pages: PageReference[] = []
@@ -122,16 +124,11 @@ export class WalBlocks {
   #beforeLastRecords = NO_RECORDS
 
   readonly #includesNew: boolean
-  readonly #recordBytesMax: number
 
-  /**
-   * @param includesNew whether to find all changed pages, also those that a recovery creates without reading them
-   * @param includesLong whether to continue behind a record of more than `RECORD_BYTES_MAX`
-   */
-  constructor(redo: number, { includesNew = false, includesLong = false } = {}) {
+  /** @param includesNew whether to find all changed pages, also those that a recovery creates without reading them */
+  constructor(redo: number, { includesNew = false } = {}) {
     this.redo = this.#nextLsn = redo
     this.#includesNew = includesNew
-    this.#recordBytesMax = includesLong ? RECORD_BYTES_LIMIT : RECORD_BYTES_MAX
   }
 
   /** The pages without duplicates, in the order in which they are needed. */
@@ -166,7 +163,7 @@ export class WalBlocks {
     const header = isFirst ? LONG_HEADER_BYTES : SHORT_HEADER_BYTES
     this.#state = 'reading'
     let from = Math.max(header, this.#nextLsn - lsn)
-    // Skips the end of a record that started before the recovery.
+    // Skips the end of a record that is long, or started before the recovery.
     if (this.#unparsed.length === 0 && from === header) from += aligned(page.readUInt32LE(PAGE_REST_AT))
     this.#nextLsn = lsn + WAL_PAGE_BYTES
     this.#unparsed = Buffer.concat([this.#unparsed, page.subarray(from)])
@@ -183,8 +180,7 @@ export class WalBlocks {
     let at = 0
     while (this.#state === 'reading' && at + RECORD_HEADER_BYTES <= bytes.length) {
       const length = bytes.readUInt32LE(at)
-      this.hasSkippedRecord = length > this.#recordBytesMax
-      if (length < RECORD_HEADER_BYTES || this.hasSkippedRecord) this.#state = 'ended'
+      if (length < RECORD_HEADER_BYTES || length > RECORD_BYTES_LIMIT) this.#state = 'ended'
       if (this.#state === 'ended' || at + length > bytes.length) break
       this.#parseRecord(bytes, at, at + length)
       if (isSwitchAt(bytes, at)) this.#state = 'next-file'
@@ -195,7 +191,16 @@ export class WalBlocks {
       this.#lastRecords = { bytes: bytes.subarray(0, at), lsn: this.#nextLsn - bytes.length }
     }
     this.#unparsed = bytes.subarray(this.#state === 'next-file' ? bytes.length : at)
+    if (this.#state === 'reading') this.#skipLongRecord()
     return this.#state !== 'ended'
+  }
+
+  #skipLongRecord(): void {
+    const head = this.#unparsed
+    if (head.length < HEADERS_BYTES_MAX || head.readUInt32LE(0) <= RECORD_BYTES_MAX) return
+    this.#parseRecord(head, 0, head.length)
+    this.#unparsed = head.subarray(0, 0)
+    this.hasSkippedRecord = true
   }
 
   /** Block references come first, followed by other data. */

@@ -48,7 +48,7 @@ const promote = (
       originOf: () => 'pages',
       isContinuation: (path) => path.includes('.'),
       isMirrored: () => true,
-      changedPages: (_, bytes) => [0, 1, 2].slice(0, bytes / PAGE_BYTES),
+      changedPages: async (_, bytes) => [0, 1, 2].slice(0, bytes / PAGE_BYTES),
       mayReplace: () => true,
       replaces: (page, stored) => page[0]! >= stored[0]!,
       isNeededLog: () => false,
@@ -59,7 +59,7 @@ const promote = (
 
 async function versionsAfter(ofReader: readonly number[], ofVolume: readonly number[]): Promise<number[]> {
   const volume = await withTable(ofVolume)
-  for (const pages of (await promote(await withTable(ofReader), volume)).pages.values()) await pages.store()
+  for (const pages of (await promote(await withTable(ofReader), volume)).pages.values()) await pages.storeAll()
   const bytes = await readBytes(volume.files, volume.ino, 0, 4 * PAGE_BYTES)
   return [...bytes.filter((_, at) => at % PAGE_BYTES === 0)]
 }
@@ -104,7 +104,7 @@ it("a promoted engine sees the reader's pages and its own changes, however they 
     const nodes = new NodeMap()
     const plan: Partial<PromotionPlan> = {
       originOf: (path) => (path === 'table' ? 'pages' : path === 'log' ? 'volume' : 'checkpoint'),
-      changedPages: () => [...expected.keys()],
+      changedPages: async () => [...Array(PAGES).keys()],
       // So that a late copy would show.
       replaces: () => true,
       isNeededLog: () => true,
@@ -144,13 +144,31 @@ it("a promoted engine sees the reader's pages and its own changes, however they 
   }
 })
 
+it('reads and writes of a promoted engine do not wait for the list of changed pages', async () => {
+  const [reader, volume] = [await withTable([9, 9, 9]), await withTable([7, 7, 7])]
+  const list = Promise.withResolvers<number[]>()
+  const pages = (await promote(reader, volume, { changedPages: () => list.promise })).pages.get(reader.ino)!
+  const versions = async () => [
+    ...(await readBytes(volume.files, volume.ino, 0, 3 * PAGE_BYTES)).filter((_, at) => at % PAGE_BYTES === 0),
+  ]
+  const all = pages.storeAll()
+  await pages.store(0, PAGE_BYTES)
+  await pages.write(PAGE_BYTES, PAGE_BYTES, () =>
+    volume.files.write(volume.ino, PAGE_BYTES, Buffer.alloc(PAGE_BYTES, 8)),
+  )
+  assert.deepEqual(await versions(), [9, 8, 7])
+  list.resolve([0, 1, 2])
+  await all
+  assert.deepEqual(await versions(), [9, 8, 9])
+})
+
 it('deferred pages of a dropped table do not reach the next file', async () => {
   const volume = await withTable([7, 7])
   const { pages } = await promote(await withTable([9, 9]), volume)
   await volume.files.release(volume.ino)
   await volume.files.unlink(volume.folder, 'table')
   const next = await volume.files.create(volume.folder, 'next', 0o600, OWNER)
-  for (const each of pages.values()) await each.store()
+  for (const each of pages.values()) await each.storeAll()
   assert.equal(volume.files.getattr(next.ino).size, 0)
   assert.throws(() => volume.files.getattr(volume.ino), { code: 'ENOENT' })
 })

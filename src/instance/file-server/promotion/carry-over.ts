@@ -150,10 +150,9 @@ class CarryOver {
     const { reader, volume, plan, pageBytesOf } = this.#sides
     const pageBytes = pageBytesOf(path)
     if (pageBytes === undefined) throw new Error(`${path} has no pages`)
-    const offsets = plan.changedPages(path, size).map((page) => page * pageBytes)
-    const written = offsets.filter((offset) => offset < size && reader.isWritten(pair.reader.ino, offset, pageBytes))
-    const file = { reader: reader.files, volume, pair, pageBytes, plan }
-    if (written.length > 0) this.carried.pages.set(pair.reader.ino, await DeferredPages.open(file, written))
+    const isWritten = (offset: number): boolean => reader.isWritten(pair.reader.ino, offset, pageBytes)
+    const file = { reader: reader.files, volume, pair, path, pageBytes, plan, isWritten }
+    if (size > 0) this.carried.pages.set(pair.reader.ino, await DeferredPages.open(file))
   }
 }
 

@@ -53,7 +53,7 @@ export class FirstCheckpoint {
   }
 
   async #storePages(): Promise<void> {
-    for (const pages of this.#pages.values()) await pages.store()
+    for (const pages of this.#pages.values()) await pages.storeAll()
   }
 
   isDeferred(node: Ino): boolean {

@@ -56,7 +56,7 @@ export class PromotedFiles implements FileOperations {
   /** @param from the first offset that may change */
   #changeContent<T>(node: Ino, from: number, change: (files: FileOperations, file: Ino) => Eventual<T>): Eventual<T> {
     if (this.firstCheckpoint?.isDeferred(node)) return this.firstCheckpoint.use(node, change)
-    return andThen(this.firstCheckpoint?.pagesOf(node)?.store(from), () =>
+    return andThen(this.firstCheckpoint?.pagesOf(node)?.storeAll(from), () =>
       change(this.#volume, this.#changedInode(node)),
     )
   }
