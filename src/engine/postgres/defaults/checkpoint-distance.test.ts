@@ -14,12 +14,13 @@ const load = fc.record({
   tablePages: fc.integer({ min: 10, max: 27 }).map((bits) => 2 ** bits),
   prefetchedPagesMax: fc.nat(1_000_000),
   fitsBuffers: fc.boolean(),
+  slowdown: fc.double({ min: 1, max: 2.2, noNaN: true }),
 })
 
 it('the checkpoint distance grows until it uses the recovery time budget, and never exceeds it', () => {
   fc.assert(
-    fc.property(load, ({ recordBytes, tablePages, prefetchedPagesMax, fitsBuffers }) => {
-      const limits = { prefetchedPagesMax, pagesMax: fitsBuffers ? tablePages : Number.POSITIVE_INFINITY }
+    fc.property(load, ({ recordBytes, tablePages, prefetchedPagesMax, fitsBuffers, slowdown }) => {
+      const limits = { slowdown, prefetchedPagesMax, pagesMax: fitsBuffers ? tablePages : Number.POSITIVE_INFINITY }
       const msFor = (bytes: number) => replayMs(intervalOf(bytes, recordBytes, tablePages), limits)
       let distance = DISTANCE_BYTES_MIN
       for (let checkpoints = 0; checkpoints < 12; checkpoints++) {
@@ -32,7 +33,7 @@ it('the checkpoint distance grows until it uses the recovery time budget, and ne
 })
 
 it('the checkpoint distance shrinks after one interval of scattered writes, but not after a manual checkpoint', () => {
-  const limits = { prefetchedPagesMax: 50_000, pagesMax: Number.POSITIVE_INFINITY }
+  const limits = { slowdown: 2, prefetchedPagesMax: 50_000, pagesMax: Number.POSITIVE_INFINITY }
   assert.equal(nextDistance(DISTANCE_BYTES_MAX, intervalOf(DISTANCE_BYTES_MAX, 250, 1e8), limits), 12 << 20)
   assert.equal(nextDistance(DISTANCE_BYTES_MAX, { walBytes: 200, pages: 1 }, limits), DISTANCE_BYTES_MAX)
 })

@@ -6,18 +6,19 @@ const MIB = 1 << 20
 
 /** The distance of a writer that has just started. A shorter one does not speed up a recovery. */
 export const DISTANCE_BYTES_MIN = 4 * MIB
-/** A promotion in place parses up to one and a half times this much. It is well below `wal_keep_size`. */
-export const DISTANCE_BYTES_MAX = 128 * MIB
+/** With the WAL written during a checkpoint, this stays below `wal_keep_size`. */
+export const DISTANCE_BYTES_MAX = 320 * MIB
 
 /** The part of a restart's 25 s that is left for the replay. */
 export const REPLAY_MS_MAX = 18_000
 
 /**
  * The time that a recovery needs at the worst moment, for what one checkpoint interval has written. These are estimates from
- * recoveries on two slow cores (`npm run bench -- sustained --recovery`). Each page is read in one of three ways, and replayed.
+ * recoveries on two cores of the reference host (`cpu-speed.ts`, `npm run bench -- sustained --recovery`). Each page is read in
+ * one of three ways, and replayed.
  */
-const REPLAY_MS = { walMib: 100, page: 0.05 }
-const READ_MS = { withNeighbours: 0.08, ahead: 0.25, onDemand: 0.45 }
+const REPLAY_MS = { walMib: 40, page: 0.025 }
+const READ_MS = { withNeighbours: 0.04, ahead: 0.125, onDemand: 0.25 }
 
 /** A short interval says little about a much longer one. */
 const GROWTH_MAX = 8
@@ -28,23 +29,28 @@ export interface CheckpointInterval {
   readonly pages: number
 }
 
-export interface PageLimits {
+export interface ReplayLimits {
+  /** `CpuSpeed.slowdown` */
+  readonly slowdown: number
   /** The pages that the file server can read ahead of a recovery. */
   readonly prefetchedPagesMax: number
   /** The most pages that any interval can write: all of a database that fits into the buffers, otherwise infinity. */
   readonly pagesMax: number
 }
 
-export function replayMs(interval: CheckpointInterval, { prefetchedPagesMax, pagesMax }: PageLimits): number {
+export function replayMs(
+  interval: CheckpointInterval,
+  { slowdown, prefetchedPagesMax, pagesMax }: ReplayLimits,
+): number {
   const pages = Math.min(interval.pages, pagesMax)
   const prefetched = Math.min(pages, prefetchedPagesMax)
   const singlyMs = prefetched * READ_MS.ahead + (pages - prefetched) * READ_MS.onDemand
   const readMs = pagesMax <= prefetchedPagesMax ? Math.min(singlyMs, pagesMax * READ_MS.withNeighbours) : singlyMs
-  return (interval.walBytes / MIB) * REPLAY_MS.walMib + pages * REPLAY_MS.page + readMs
+  return slowdown * ((interval.walBytes / MIB) * REPLAY_MS.walMib + pages * REPLAY_MS.page + readMs)
 }
 
 /** Returns the distance after an interval. It assumes that pages grow in proportion to the WAL, which is their upper bound. */
-export function nextDistance(distanceBytes: number, last: CheckpointInterval, limits: PageLimits): number {
+export function nextDistance(distanceBytes: number, last: CheckpointInterval, limits: ReplayLimits): number {
   const pagesFor = (walBytes: number): number => (last.pages * walBytes) / Math.max(last.walBytes, 1)
   const fits = (walBytes: number): boolean => replayMs({ walBytes, pages: pagesFor(walBytes) }, limits) <= REPLAY_MS_MAX
   const steps = Math.floor(Math.min(GROWTH_MAX * last.walBytes, DISTANCE_BYTES_MAX) / DISTANCE_BYTES_MIN)
@@ -55,4 +61,4 @@ export function nextDistance(distanceBytes: number, last: CheckpointInterval, li
 }
 
 /** Returns `checkpoint_timeout`: Aurora's minute, unless the load is so heavy that the distance should decide. */
-export const timeoutSeconds = (distanceBytes: number): number => (distanceBytes > DISTANCE_BYTES_MAX / 2 ? 120 : 60)
+export const timeoutSeconds = (distanceBytes: number): number => (distanceBytes > 64 * MIB ? 120 : 60)

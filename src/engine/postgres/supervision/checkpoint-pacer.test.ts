@@ -4,11 +4,11 @@ import { DISTANCE_BYTES_MAX, DISTANCE_BYTES_MIN } from '../defaults/checkpoint-d
 import { CheckpointPacer } from './checkpoint-pacer.ts'
 
 const MIB = 1 << 20
-const BULK = { bytes: 8 * MIB, pagesPerByte: 1 / 8192, commits: 1, busyShare: 1 }
+const BULK = { bytes: 8 * MIB, pagesPerByte: 1 / 10_000, commits: 1, busyShare: 1 }
 
 /** A writer that checkpoints at the distance that it was last given. */
 function pacedWriter(t: TestContext) {
-  const fixed = { walBytes: 0, bufferBytes: MIB, needsRestart: false }
+  const fixed = { walBytes: 0, bufferBytes: MIB, needsRestart: false, slowdown: 1 }
   const now = { ...fixed, end: 0, redo: 0, pages: 0, pagesPerByte: 0, transactions: 0, atMs: 0, busyMs: 0 }
   const applied = { distanceBytes: DISTANCE_BYTES_MIN, delayUs: 0 }
   const errors: unknown[] = []
@@ -48,7 +48,7 @@ function pacedWriter(t: TestContext) {
 it('scattered writes shorten the checkpoint distance of a bulk load before its interval ends', async (t) => {
   const { run } = pacedWriter(t)
   assert.equal((await run(20)).distanceBytes, DISTANCE_BYTES_MAX)
-  assert((await run(2, { ...BULK, bytes: MIB, pagesPerByte: 1 / 250 })).distanceBytes <= 16 * MIB)
+  assert((await run(2, { ...BULK, bytes: MIB, pagesPerByte: 1 / 250 })).distanceBytes <= 32 * MIB)
 })
 
 it('a minute of light load restores the shortest checkpoint distance', async (t) => {

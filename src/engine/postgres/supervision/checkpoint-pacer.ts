@@ -6,7 +6,7 @@
 import { SerialQueue } from '../../../system/time/serial-queue.ts'
 import type { EngineReport, VolumeSpace } from '../../interface/database-engine.ts'
 import { pauseUnlessAborted, repeatCheck } from '../../supervision/repeat.ts'
-import { DISTANCE_BYTES_MIN, nextDistance, type PageLimits } from '../defaults/checkpoint-distance.ts'
+import { DISTANCE_BYTES_MIN, nextDistance, type ReplayLimits } from '../defaults/checkpoint-distance.ts'
 import { nextDelayUs } from '../defaults/commit-delay.ts'
 import { PAGE_BYTES } from '../files/file-rules.ts'
 import { parseWalLsn } from '../files/wal-position.ts'
@@ -162,10 +162,11 @@ export class CheckpointPacer {
   }
 
   /** @param pagesMin the pages that are known to exist, as the size of the files may be some seconds old */
-  #limits({ walBytes, bufferBytes }: WriteSample, pagesMin: number): PageLimits {
+  #limits({ walBytes, bufferBytes, slowdown }: WriteSample, pagesMin: number): ReplayLimits {
     const { bytesUsed, readAheadBytes } = this.#writer.space()
     const dataBytes = Math.max((bytesUsed ?? Number.POSITIVE_INFINITY) - walBytes, pagesMin * PAGE_BYTES)
     return {
+      slowdown,
       pagesMax: dataBytes <= bufferBytes ? dataBytes / PAGE_BYTES : Number.POSITIVE_INFINITY,
       prefetchedPagesMax: readAheadBytes / PAGE_BYTES,
     }

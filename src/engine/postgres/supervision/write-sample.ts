@@ -1,10 +1,13 @@
 /** Samples what a writer has written, as far as its checkpoints and its group commit depend on it. */
 import { cpus } from 'node:os'
+import { CpuSpeed } from '../../../system/time/cpu-speed.ts'
 import { WAL_PAGE_BYTES, WalBlocks } from '../files/wal-blocks.ts'
 import type { Query } from '../sql/session.ts'
 
 /** The WAL of about a hundred small transactions. */
 const TAIL_BYTES = 16 * WAL_PAGE_BYTES
+
+const speed = new CpuSpeed()
 
 const pageWrites = (major: number): string =>
   major < 16
@@ -28,6 +31,8 @@ export interface WriteSample {
   readonly atMs: number
   /** The mean busy time of the host's CPUs so far. */
   readonly busyMs: number
+  /** `CpuSpeed.slowdown` */
+  readonly slowdown: number
   /** All transactions that have written so far. */
   readonly transactions: number
   readonly end: number
@@ -59,6 +64,7 @@ export async function sampleWrites(query: Query, major: number): Promise<WriteSa
       (sum, { times }, _, all) => sum + (times.user + times.nice + times.sys + times.irq) / all.length,
       0,
     ),
+    slowdown: speed.slowdown(),
     transactions: Number(row.transactions),
     end,
     redo: Number(row.redo),
