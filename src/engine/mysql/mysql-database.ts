@@ -14,6 +14,7 @@ import type {
   EngineLogin,
   EngineReport,
   EngineState,
+  VolumeSpace,
 } from '../interface/database-engine.ts'
 import type { ReplicationStall } from '../interface/fault-request.ts'
 import type { RefusedParameter } from '../interface/parameter-definition.ts'
@@ -43,6 +44,7 @@ import {
   writeConfiguration,
 } from './parameters/configuration.ts'
 import { hasParallelQuery } from './parameters/parallel-query.ts'
+import { REDO_CAPACITY, redoBytesFor, THREAD_CONCURRENCY } from './parameters/redo-capacity.ts'
 import { refusedParameters } from './parameters/refused-parameters.ts'
 import { bufferPoolBytes, ISOLATED } from './parameters/settings.ts'
 import { MysqlServer } from './process/mysql-server.ts'
@@ -58,7 +60,7 @@ import { AccountWatch } from './supervision/account-watch.ts'
 import { ActivityWatch } from './supervision/activity-watch.ts'
 import { BufferPool, PAGE_BYTES, saveHotPages } from './supervision/buffer-pool.ts'
 import { ProgramWatch } from './supervision/program-watch.ts'
-import { RedoWatch } from './supervision/redo-watch.ts'
+import { RedoWatch, type WatchedRedo } from './supervision/redo-watch.ts'
 import { ServerAccess } from './supervision/server-access.ts'
 import { NO_FIGURES, type ServerFigures, ServerWatch, StartWatch } from './supervision/server-watch.ts'
 import { TemporaryLimit } from './supervision/temporary-limit.ts'
@@ -113,6 +115,7 @@ export class MysqlDatabase implements DatabaseEngine {
   #proxy: ProxyProcess | undefined
   #detached: EngineReport['detached']
   #figures: ServerFigures = NO_FIGURES
+  #isShortOfSpace = false
   #release: string | undefined
   /** @see UTF8MB4_FILE */
   #defaultsToUtf8mb4 = false
@@ -234,7 +237,7 @@ export class MysqlDatabase implements DatabaseEngine {
     this.#running = {
       server: new ServerWatch(run, this.#isReader, (figures) => this.#receive(figures)),
       activity: new ActivityWatch(run, this.#isReader),
-      redo: new RedoWatch({ runFolder: run, hasClients: () => this.#figures.connections !== 0 }, this.#onError),
+      redo: this.#watchRedo(),
       programs: new ProgramWatch(run, this.#onError),
       logs: new LogRotation(logs, run, (what, error) => this.#events.onError(what, error)),
       temporaryFiles: new TemporaryLimit(
@@ -248,6 +251,23 @@ export class MysqlDatabase implements DatabaseEngine {
     // The writer may have been replaced during the start.
     if (this.#replicated !== this.#source)
       this.follow(this.#source).catch((error: unknown) => this.#events.onError('following the writer', error))
+  }
+
+  #watchRedo(): RedoWatch {
+    const server: WatchedRedo = {
+      runFolder: this.#instance.paths.run,
+      hasClients: () => this.#figures.connections !== 0,
+      mayGrow: () =>
+        !(REDO_CAPACITY in this.#parameters || this.#isReader || this.#isShortOfSpace || this.global.isMember) &&
+        this.group === undefined,
+      configuredBytes: () =>
+        Number(this.#parameters[REDO_CAPACITY] ?? redoBytesFor(Number(this.#parameters[THREAD_CONCURRENCY]) || 0)),
+    }
+    return new RedoWatch(server, this.#onError)
+  }
+
+  setVolumeSpace({ isShort }: VolumeSpace): void {
+    this.#isShortOfSpace = isShort
   }
 
   /** The parameters without those that were refused. */

@@ -9,6 +9,7 @@ import { changedSettings } from '../../../src/engine/mysql/parameters/changed-se
 import { REDO_CAPACITY, redoBytesFor } from '../../../src/engine/mysql/parameters/redo-capacity.ts'
 import { serverSettings } from '../../../src/engine/mysql/parameters/settings.ts'
 import { RedoWatch } from '../../../src/engine/mysql/supervision/redo-watch.ts'
+import { CpuSpeed } from '../../../src/system/time/cpu-speed.ts'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
 import { PlainMysql } from '../../support/engines/plain-mysql.ts'
 import { until } from '../../support/harness/waiting.ts'
@@ -20,6 +21,8 @@ const [SESSIONS, ROUNDS_MAX] = [400, 10]
 describe("the redo log of MySQL's writer", { skip: (await mysqlProblem()) ?? false }, () => {
   const folder = mkdtempSync(join(tmpdir(), 'borealis-redo-'))
   let server: PlainMysql
+  const watched = { runFolder: join(folder, 'run'), hasClients: () => true, configuredBytes: () => redoBytesFor(0) }
+  const value = async (text: string) => Number((await server.query((query) => query(`SELECT ${text} AS n`)))[0]?.n)
 
   before(async () => {
     const address = `127.${192 + (process.pid % 32)}.${(process.pid >> 5) % 256}.1`
@@ -35,8 +38,7 @@ describe("the redo log of MySQL's writer", { skip: (await mysqlProblem()) ?? fal
 
   it('is enlarged for a while when hundreds of sessions fill it with large values', async (t) => {
     const logged: string[] = []
-    const watched = { runFolder: join(folder, 'run'), hasClients: () => true, enlargedMs: 3000 }
-    const watch = new RedoWatch(watched, (what) => logged.push(what))
+    const watch = new RedoWatch({ ...watched, mayGrow: () => false, enlargedMs: 3000 }, (what) => logged.push(what))
     t.after(() => watch.stop())
     const columns = Array.from({ length: 8 }, (_, i) => `part${i} longblob`)
     await server.query((query) => query(`CREATE TABLE shop.photos (id serial, ${columns})`))
@@ -52,13 +54,30 @@ describe("the redo log of MySQL's writer", { skip: (await mysqlProblem()) ?? fal
         })
       await Promise.all(Array.from({ length: SESSIONS }, session))
     }
-    const value = async (text: string) => Number((await server.query((query) => query(`SELECT ${text} AS n`)))[0]?.n)
     // The deadlock depends on the order of the threads.
     let rounds = 0
     for (; logged.length === 0 && rounds < ROUNDS_MAX; rounds++) await upload()
     assert.deepEqual(new Set(logged), new Set(['its redo log is full']))
     assert.equal(await value('(SELECT COUNT(*) FROM shop.photos)'), SESSIONS * rounds)
     await until('the log has its size again', async () => (await value(`@@${REDO_CAPACITY}`)) === redoBytesFor(0))
+  })
+
+  it('grows under load, and has its size again when the load ends or a parameter sets it', async (t) => {
+    let parameter: number | undefined
+    const settings = { mayGrow: () => parameter === undefined, configuredBytes: () => parameter ?? redoBytesFor(0) }
+    const watch = new RedoWatch({ ...watched, ...settings, windowMs: 1000, speed: new CpuSpeed(() => 0) }, assert.fail)
+    t.after(() => watch.stop())
+    await server.query((query) => query('CREATE TABLE shop.scans (id serial, image longblob)'))
+    const capacity = () => value(`@@${REDO_CAPACITY}`)
+    const capacityAfterWrite = async () => {
+      await server.query((query) => query("INSERT INTO shop.scans VALUES (NULL, REPEAT('x', 1000000))"))
+      return capacity()
+    }
+    await until('the log grows', async () => (await capacityAfterWrite()) > redoBytesFor(0))
+    await until('an idle log shrinks', async () => (await capacity()) === redoBytesFor(0))
+    await until('the log grows again', async () => (await capacityAfterWrite()) > redoBytesFor(0))
+    parameter = redoBytesFor(0)
+    await until('the parameter applies', async () => (await capacityAfterWrite()) === parameter)
   })
 
   it('grows for the threads that a parameter admits', () =>

@@ -43,6 +43,8 @@ async function apply(query: Query, isHeld: boolean): Promise<'plugin' | 'read-on
 }
 
 export class CommitHold implements GlobalDatabaseSupport {
+  /** Whether the cluster is in a global database. */
+  isMember = false
   readonly #runFolder: string
   readonly #file: GlobalStatusFile
   readonly #state: () => EngineState
@@ -80,6 +82,7 @@ export class CommitHold implements GlobalDatabaseSupport {
   }
 
   setStatus(status: GlobalStatus | null): Promise<void> {
+    this.isMember = status !== null
     return this.#file.write(status)
   }
 
