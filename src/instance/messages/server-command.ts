@@ -23,6 +23,11 @@ const SERVER = join(import.meta.dirname, '..', 'server-main.ts')
  * after every few MiB of allocations, which took a fifth of the file server's time during a bulk load.
  */
 const SERVER_HEAP = '--initial-old-space-size=64'
+/**
+ * V8 also starts a full collection whenever the old generation has less room than the young one's size. With the default size,
+ * that happened twice a second during a checkpoint.
+ */
+const YOUNG_GENERATION = '--max-semi-space-size=8'
 const MIB = 1 << 20
 
 /**
@@ -85,7 +90,7 @@ export interface FileServerSettings {
  */
 export const serverCommand = (home: string): [string, ...string[]] =>
   // The file server must end with the supervisor, even if a blocked thread of the supervisor keeps the channel open.
-  ['setpriv', '--pdeathsig', 'TERM', '--', process.execPath, SERVER_HEAP, SERVER, '--home', home]
+  ['setpriv', '--pdeathsig', 'TERM', '--', process.execPath, SERVER_HEAP, YOUNG_GENERATION, SERVER, '--home', home]
 
 const pageCacheOf = ({ engine = DEFAULT_ENGINE.name, version }: Pick<InstanceSettingsFile, 'engine' | 'version'>) =>
   engineNamed(engine).files.pageCacheOf(version)
