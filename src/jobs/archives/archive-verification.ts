@@ -2,6 +2,7 @@
 import { checkArchive, checkBases } from '../../backup/archive/archive-check.ts'
 import { type ArchiveChain, type ArchivePoint, pointsBetween } from '../../backup/archive/archive-objects.ts'
 import type { VolumeArchive } from '../../backup/archive/volume-archive.ts'
+import { listRestoredChunks } from '../../backup/snapshots/restore-state.ts'
 import { StoreError } from '../../backup/stores/store-error.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import type { TimeRange } from '../../records/clusters/cluster-records.ts'
@@ -12,7 +13,7 @@ import { uploadedTimes } from './restorable-time.ts'
 import type { ArchiveState } from './wanted-base.ts'
 
 const DAY_MS = 86_400_000
-/** Log objects that the region reads at once. They are in memory, and usually have up to 8 MiB. */
+/** Log objects or chunks that the region reads at once. They are in memory, and usually have up to 8 MiB. */
 const READS_MAX = 8
 /** Checking a base lists the region's data in the store. Repeated checks take at most this share of the time. */
 const RECHECK_SHARE = 100
@@ -49,11 +50,18 @@ export async function verifyArchive(
   }
 }
 
+/** Neither field alone is enough: clocks are set back, and `host recover` gives up log. */
+const isAfter = (point: ArchivePoint, other: ArchivePoint | undefined): boolean =>
+  other === undefined || point.timeMs > other.timeMs || point.lsn > other.lsn
+
+const chunksOf = async (archive: VolumeArchive, base: ArchivePoint): Promise<string[]> =>
+  (await listRestoredChunks(archive.repository, await archive.readBase(base))).map(({ id }) => id)
+
 /** Verifies the objects that restores of trimmed times need. The archives of all clusters take turns. */
 export class TrimVerification {
   readonly #signal: AbortSignal
   readonly #bases = new SerialQueue()
-  readonly #log = new SerialQueue()
+  readonly #reads = new SerialQueue()
   /** The time of the next repeated check, on the monotonic clock. */
   #recheckAtMs = 0
 
@@ -69,16 +77,16 @@ export class TrimVerification {
     const points = pointsBetween(chain, times.fromMs, times.untilMs)
     const unverified = (): ((point: ArchivePoint) => boolean) => {
       this.#signal.throwIfAborted()
-      const { timeMs = 0, lsn = 0 } = state.record()?.intactUntil ?? {}
-      // Neither alone is enough: clocks are set back, and `host recover` gives up log.
-      return (point) => point.timeMs > timeMs || point.lsn > lsn
+      const intactUntil = state.record()?.intactUntil
+      return (point) => isAfter(point, intactUntil)
     }
     const bases = points.filter(({ id }) => chain.bases.has(id))
     if (bases.length === 0) return
     await this.#bases.run(() => this.#checkBases(archive, bases, unverified()))
+    for (const [i, base] of bases.entries()) await this.#readChunks(state, archive, base, bases[i - 1])
     const first = points.findIndex(unverified())
     for (let start = first; start >= 0 && start < points.length; start += READS_MAX)
-      await this.#log.run(async () => {
+      await this.#reads.run(async () => {
         const isUnverified = unverified()
         const batch = points.slice(start, start + READS_MAX)
         const read = (point: ArchivePoint, i: number) => {
@@ -89,6 +97,28 @@ export class TrimVerification {
         const last = batch.findLast(unverified())
         if (last !== undefined) state.change({ intactUntil: last })
       })
+  }
+
+  /** Reads the chunks that a base does not share with the one before, which costs as much as their upload. */
+  async #readChunks(state: ArchiveState, archive: VolumeArchive, base: ArchivePoint, before?: ArchivePoint) {
+    const unread = (): number => {
+      this.#signal.throwIfAborted()
+      const { point, unreadChunks = 0 } = state.record()?.intactBase ?? {}
+      if (point?.id === base.id) return unreadChunks
+      return isAfter(base, point) ? Number.POSITIVE_INFINITY : 0
+    }
+    if (unread() === 0) return
+    const shared = new Set(before && (await chunksOf(archive, before)))
+    const added = [...(await chunksOf(archive, base)).reverse().entries()].filter(([, id]) => !shared.has(id))
+    do {
+      const batch = added.splice(-READS_MAX)
+      await this.#reads.run(async () => {
+        const due = batch.filter(([left]) => left < unread())
+        await Promise.all(due.map(([, id]) => archive.repository.readContent(id)))
+        const unreadChunks = (added.at(-1)?.[0] ?? -1) + 1
+        if (unreadChunks < unread()) state.change({ intactBase: { point: base, unreadChunks } })
+      })
+    } while (added.length > 0)
   }
 
   /** Later trims depend on the last base that was checked before, so that is checked again while listings are cheap. */

@@ -527,12 +527,12 @@ describe('a history budget', () => {
     assert.ok(Number(cluster().pastSinceMs) <= Number(latestMs))
   })
 
-  for (const what of ['a missing chunk', 'an empty log object', 'a missing log object'] as const)
+  for (const what of ['a missing chunk', 'an empty chunk', 'an empty log object', 'a missing log object'] as const)
     it(`trims nothing, and repairs the backup, when it finds ${what}`, async (t) => {
       await using home = await TestHome.create()
       const { times, trim, chunk, repaired } = await prepare(t, home)
-      const path = what === 'a missing chunk' ? await chunk() : logAt(home, times[1])
-      ;(what === 'an empty log object' ? empty : rmSync)(path)
+      const path = what.endsWith('chunk') ? await chunk() : logAt(home, times[1])
+      ;(what.includes('empty') ? empty : rmSync)(path)
       assert.deepEqual(await trim(), { kept: ALL, offered: ALL })
       await repaired()
       assert.deepEqual((await trim()).kept, ALL)
@@ -565,9 +565,10 @@ describe('a history budget', () => {
     await repaired()
   })
 
-  it('reads each log object once, also across starts', async (t) => {
+  it('reads each log object and chunk once, also across starts', async (t) => {
     await using home = await TestHome.create()
-    const { times, trim, trimBefore } = await prepare(t, home)
+    const { times, trim, trimBefore, chunk } = await prepare(t, home)
+    const chunkPath = await chunk()
     const read = t.mock.method(FolderStore.prototype, 'read')
     await trimBefore(times[1])
     await home.stop()
@@ -577,6 +578,7 @@ describe('a history budget', () => {
     const inStore = read.mock.calls.filter((call) => (call.this as FolderStore).location === home.place)
     const keys = inStore.map(({ arguments: [key] }) => key).filter((key) => key.includes('/log-'))
     assert.deepEqual(keys, [...new Set(keys)])
+    assert.equal(inStore.filter(({ arguments: [key] }) => chunkPath.endsWith(key)).length, 1)
     for (const time of times) assert.ok(keys.some((key) => logAt(home, time).endsWith(key)))
   })
 

@@ -50,6 +50,8 @@ export interface ArchiveRecord extends Owned {
   readonly chainSinceMs?: number
   /** The point up to which log was read back and bases were found complete, before history was trimmed. */
   readonly intactUntil?: ArchivePoint
+  /** The last base whose chunks were read back, and how many at its end are left. A base can be stored after later log was read. */
+  readonly intactBase?: { readonly point: ArchivePoint; readonly unreadChunks: number }
   /** The latest restorable time, while the log after a gap or after damage has no base yet. */
   readonly brokenAtMs?: number
   /** The last time whose data was compared with the volume. */
