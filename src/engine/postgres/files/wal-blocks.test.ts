@@ -3,8 +3,11 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { gunzipSync } from 'node:zlib'
+import fc from '../../../../test/support/harness/properties.ts'
 import { crc32c } from './control-file.ts'
+import { readWal, readWalTail, type WalFiles } from './redo-ahead.ts'
 import { WAL_PAGE_BYTES, WalBlocks } from './wal-blocks.ts'
+import { walFileAt } from './wal-position.ts'
 
 const FIXTURES = join(import.meta.dirname, '..', '..', '..', '..', 'test', 'fixtures')
 const FILE_BYTES = 4 << 20
@@ -67,14 +70,21 @@ function record(references: readonly Reference[], { dataBytes = 10, manager = 10
   return bytes
 }
 
-/** The content of one WAL file, as pages. */
-function* pagesOf(records: Buffer, start: number, magic = MAGIC_17): Generator<readonly [Buffer, number]> {
-  for (let lsn = start, at = 0; at < records.length; lsn += WAL_PAGE_BYTES) {
-    const isFirst = lsn % FILE_BYTES === 0
+/** The content of WAL files, as pages. */
+function* pagesOf(
+  records: Buffer,
+  start: number,
+  magic = MAGIC_17,
+  fileBytes = FILE_BYTES,
+): Generator<readonly [Buffer, number]> {
+  for (let lsn = start, at = 0, recordEnd = 0; at < records.length; lsn += WAL_PAGE_BYTES) {
+    const isFirst = lsn % fileBytes === 0
     const page = Buffer.alloc(WAL_PAGE_BYTES)
     page.writeUInt16LE(magic)
     page.writeUInt16LE(isFirst ? 2 : 0, 2)
     page.writeBigUInt64LE(BigInt(lsn), 8)
+    while (recordEnd < at) recordEnd += (records.readUInt32LE(recordEnd) + 7) & ~7
+    page.writeUInt32LE(recordEnd - at, 16)
     at += records.copy(page, isFirst ? 40 : 24, at)
     yield [page, lsn]
   }
@@ -102,6 +112,32 @@ describe('the end of the WAL', () => {
   it('is before a record that was still being copied, even if complete ones follow', () => {
     for (const last of [short, long])
       assert.equal(endOf(short, Buffer.from(last).fill(1, 30), short), 40 + short.length)
+  })
+
+  it('is the same in the last files as in the whole WAL, wherever a crash cuts it', async () => {
+    const fileBytes = 2 * WAL_PAGE_BYTES
+    const sizes = fc.array(fc.oneof(fc.nat(200), fc.nat(3 * fileBytes)), { maxLength: 12 })
+    await fc.assert(
+      fc.asyncProperty(sizes, fc.nat(4), fc.nat(3), async (dataSizes, lostPages, emptyFiles) => {
+        const records = Buffer.concat([short, ...dataSizes.map((dataBytes) => record([], { dataBytes }))])
+        const pages = [...pagesOf(records, fileBytes, MAGIC_17, fileBytes)].map(([page]) => page)
+        const count = Math.ceil(pages.length / 2) + emptyFiles
+        const wal = Buffer.concat(pages.slice(0, Math.max(1, pages.length - lostPages)), count * fileBytes)
+        const names = Array.from(
+          { length: count },
+          (_, i) => `00000001${walFileAt(BigInt((i + 1) * fileBytes), fileBytes)}`,
+        )
+        const files: WalFiles = {
+          names: () => names,
+          file: (path) => ({
+            read: (offset, into) => wal.copy(into, 0, names.indexOf(path.slice(-24)) * fileBytes + offset),
+          }),
+        }
+        const end = (await readWal(files, new WalBlocks(fileBytes), fileBytes)).endLsn(fileBytes)
+        assert(end > fileBytes)
+        assert.equal((await readWalTail(files, fileBytes, fileBytes)).endLsn(fileBytes), end)
+      }),
+    )
   })
 
   it('is the end of the file after a switch', () => {
@@ -156,8 +192,10 @@ describe('the pages that a recovery will read', () => {
   })
 
   it('are found after records that are longer than a page, up to the first invalid record', () => {
-    const long = record([{ relation: table, block: 1 }], { dataBytes: 3 * WAL_PAGE_BYTES })
-    assert.deepEqual(blocksOf([long, record([{ relation: table, block: 2 }])]), { 'base/5/16384': [1, 2] })
+    for (const dataBytes of [3 * WAL_PAGE_BYTES, FILE_BYTES]) {
+      const long = record([{ relation: table, block: 1 }], { dataBytes })
+      assert.deepEqual(blocksOf([long, record([{ relation: table, block: 2 }])]), { 'base/5/16384': [1, 2] })
+    }
     const behind = [record([{ relation: table, block: 1 }]), Buffer.alloc(24), record([{ relation: table, block: 2 }])]
     assert.deepEqual(blocksOf(behind), { 'base/5/16384': [1] })
   })
