@@ -60,5 +60,11 @@ export function nextDistance(distanceBytes: number, last: CheckpointInterval, li
   return fits(last.walBytes) ? Math.max(next, distanceBytes) : next
 }
 
-/** Returns `checkpoint_timeout`: Aurora's minute, unless the load is so heavy that the distance should decide. */
-export const timeoutSeconds = (distanceBytes: number): number => (distanceBytes > 64 * MIB ? 120 : 60)
+/**
+ * Returns `checkpoint_timeout` and `checkpoint_completion_target`. Under heavy load, the distance decides instead of Aurora's
+ * minute, and a checkpoint ends sooner, as a recovery also replays the WAL that is written meanwhile.
+ */
+export const checkpointSchedule = (distanceBytes: number) =>
+  distanceBytes > 64 * MIB
+    ? { timeoutSeconds: 120, completionTarget: 0.25 }
+    : { timeoutSeconds: 60, completionTarget: 0.5 }

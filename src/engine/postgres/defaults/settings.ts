@@ -9,7 +9,7 @@
 import type { Setting } from '../../parameters/setting.ts'
 import { LOG_LINE_PREFIX } from '../logs/logged-names.ts'
 import type { Major } from '../versions/versions.ts'
-import { DISTANCE_BYTES_MIN, timeoutSeconds } from './checkpoint-distance.ts'
+import { checkpointSchedule, DISTANCE_BYTES_MIN } from './checkpoint-distance.ts'
 import { COMMIT_SIBLINGS } from './commit-delay.ts'
 
 /** The memory of a serverless instance: at its minimum capacity, and at the present one. */
@@ -78,8 +78,9 @@ export const connectionsMax = ({ memoryBytes }: SettingsOptions): number =>
 export const WAL_FILE_MIB = 4
 /** `max_wal_size` must be at least two files. */
 const FILES_MIN = 2
-/** `max_wal_size` also includes the WAL that is written during a checkpoint, so it depends on this. */
-const COMPLETION_TARGET = 0.5
+/** `max_wal_size` also includes the WAL that is written during a checkpoint. */
+const walBytesMax = (distanceBytes: number): number =>
+  distanceBytes * (1 + checkpointSchedule(distanceBytes).completionTarget)
 
 const checkpoints = ({
   walFileBytes = WAL_FILE_MIB * MIB,
@@ -88,7 +89,7 @@ const checkpoints = ({
 }: SettingsOptions): Setting[] => [
   {
     name: 'checkpoint_timeout',
-    value: `${timeoutSeconds(checkpointBytes)}s`,
+    value: `${checkpointSchedule(checkpointBytes).timeoutSeconds}s`,
     reason: 'a minute as in Aurora, and two under heavy load',
   },
   isStandby
@@ -99,13 +100,13 @@ const checkpoints = ({
       }
     : {
         name: 'max_wal_size',
-        value: megabytes(Math.max(checkpointBytes * (1 + COMPLETION_TARGET), FILES_MIN * walFileBytes)),
+        value: megabytes(Math.max(walBytesMax(checkpointBytes), FILES_MIN * walFileBytes)),
         reason: 'follows the load, within the budget for the time of a recovery',
       },
   {
     name: 'checkpoint_completion_target',
-    value: `${COMPLETION_TARGET}`,
-    reason: 'spreads the writes over half of the time until the next checkpoint',
+    value: `${checkpointSchedule(checkpointBytes).completionTarget}`,
+    reason: 'spreads the writes over half of the time until the next checkpoint, and a quarter under heavy load',
   },
   { name: 'checkpoint_warning', value: '0', reason: 'frequent checkpoints are intended' },
 ]

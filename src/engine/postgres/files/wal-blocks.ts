@@ -61,8 +61,8 @@ interface Relation {
   readonly tablespace: number
   readonly database: number
   readonly relation: number
-  /** The blocks that were found, by fork. */
-  readonly seen: Set<number>[]
+  /** The blocks that were found, by fork, as a bit for each of 16 neighbours. A set of all blocks would miss the CPU's cache. */
+  readonly seen: Map<number, number>[]
 }
 
 /** The path of a relation's fork, relative to the data directory. */
@@ -240,9 +240,13 @@ export class WalBlocks {
 
   #addPage(fork: number, block: number): void {
     const relation = this.#relation
-    if (relation === undefined || relation.seen[fork]?.has(block)) return
-    relation.seen[fork] ??= new Set()
-    relation.seen[fork].add(block)
+    if (relation === undefined) return
+    relation.seen[fork] ??= new Map()
+    const seen = relation.seen[fork]
+    const bits = seen.get(block >>> 4) ?? 0
+    const bit = 1 << (block & 15)
+    if ((bits & bit) !== 0) return
+    seen.set(block >>> 4, bits | bit)
     const path = pathOf(relation, fork)
     const part = Math.floor(block / FILE_PAGES)
     if (path !== undefined) this.#pages.push({ file: part === 0 ? path : `${path}.${part}`, page: block % FILE_PAGES })
