@@ -6,7 +6,7 @@ const MIB = 1 << 20
 
 /** The distance of a writer that has just started. A shorter one does not speed up a recovery. */
 export const DISTANCE_BYTES_MIN = 4 * MIB
-/** With the WAL written during a checkpoint, this stays below `wal_keep_size`. */
+/** The longest distance. With the WAL written during a checkpoint, it stays below `wal_keep_size`. */
 export const DISTANCE_BYTES_MAX = 320 * MIB
 
 /** The part of a restart's 25 s that is left for the replay. */
