@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { copyFile, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { waitForBackgroundWork } from '../../../../bench/background-work.ts'
 import { DATABASE, findSysbench, type Load, numberIn, runSysbench } from '../../../../bench/sysbench/program.ts'
 import { median } from '../../../../bench/volume/samples.ts'
 import { DEFAULT_NODE_OPTIONS } from '../../../../src/storage/context/node-options.ts'
@@ -25,6 +26,8 @@ const SLICE_SECONDS = 10
 /** sysbench has no timeout for a statement. */
 const SLICE_OVERRUN_MS_MAX = 60_000
 const CALIBRATION_SECONDS_MAX = 120
+/** The backup, compaction and replication of the bulk load would halve the calibrated rate. */
+const SETTLING_MS_MAX = 180_000
 /** In a shorter run, the hot logs and the history are still filling in the second third. */
 const JUDGED_RUN_MS_MIN = 60 * 60_000
 const GROWTH_MAX = { diskMib: 0.15, memoryMib: 0.15, p99Ms: 0.5 } as const
@@ -127,6 +130,7 @@ export const halfLoad =
         if (engine === 'mysql')
           await queryUrl(url.href, "CALL mysql.rds_set_configuration('binlog retention hours', 1)")
         await run('prepare', { clients: 4 })
+        await waitForBackgroundWork(SETTLING_MS_MAX)
         const seconds = Math.min(CALIBRATION_SECONDS_MAX, Math.ceil(runMs / 10_000))
         rate = Math.ceil(rateIn(await run('run', { seconds })) / 2)
         const running = repeat()
