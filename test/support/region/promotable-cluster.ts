@@ -14,7 +14,7 @@ const MS_MAX = 120_000
 const GROUP = 'cache'
 
 /** The beginnings of the lines that an instance logs. */
-export const STEPS = ['opening', 'replaying', 'switching', '\\d+ pages', 'promoting', 'complete'] as const
+export const STEPS = ['opening', 'replaying', 'switching', 'changed pages', 'promoting', 'complete'] as const
 
 type Parameters = Readonly<Record<string, string>>
 
@@ -112,7 +112,7 @@ export class PromotableCluster {
   /** Resolves when the step has begun, or the promotion was given up. @returns whether it has begun */
   async reach(reader: InstanceStatus, log: () => string[], step: string): Promise<boolean> {
     for (const lateMs = performance.now() + MS_MAX; performance.now() < lateMs; await pause(2)) {
-      if (log().some((line) => new RegExp(`^${step}`).test(line))) return true
+      if (log().some((line) => line.startsWith(step))) return true
       if (!isAlive(reader.pid!)) return false
     }
     throw new Error(`the promotion has not reached the step '${step}': ${log().join('; ')}`)
