@@ -96,13 +96,13 @@ describe('the maps of tables', { skip: whyNoMount() ?? false }, () => {
 
   const rebootReader = async () => cluster.succeeds('instance', 'reboot', (await cluster.instances()).reader.name)
 
-  /** @returns the last line about the promotion */
+  /** @returns the last line about the promotion, whose first checkpoint may or may not have ended */
   async function failOver(): Promise<string> {
     const { writer, reader } = await cluster.instances()
     const log = cluster.watchLog(reader)
     process.kill(writer.pid!, 'SIGKILL')
     await cluster.writerAfter(writer, reader)
-    return log().at(-1) ?? ''
+    return log().findLast((line) => !line.startsWith('the first checkpoint')) ?? ''
   }
 
   async function problems(name = 'demo'): Promise<string[]> {
