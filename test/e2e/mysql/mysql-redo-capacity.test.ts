@@ -80,6 +80,17 @@ describe("the redo log of MySQL's writer", { skip: (await mysqlProblem()) ?? fal
     await until('the parameter applies', async () => (await capacityAfterWrite()) === parameter)
   })
 
+  it('keeps a size from SET GLOBAL', async (t) => {
+    const resize = (bytes: number) => server.query((query) => query(`SET GLOBAL ${REDO_CAPACITY} = ${bytes}`))
+    await resize(8 * redoBytesFor(0))
+    t.after(() => resize(redoBytesFor(0)))
+    let checks = 0
+    const watch = new RedoWatch({ ...watched, mayGrow: () => ++checks > 0, windowMs: 0 }, assert.fail)
+    t.after(() => watch.stop())
+    await until('the watch has checked the log twice', () => checks > 2)
+    assert.equal(await value(`@@${REDO_CAPACITY}`), 8 * redoBytesFor(0))
+  })
+
   it('grows for the threads that a parameter admits', () =>
     server.query(async (query) => {
       let before = {}

@@ -66,8 +66,8 @@ export class RedoWatch {
   #last: (RedoState & { readonly atMs: number }) | undefined
   readonly #speed: CpuSpeed
   #window: Window | undefined
-  /** The size that this watch has set last. */
-  #ownBytes: number | undefined
+  /** The sizes that this watch has requested since it took over. A request without a response may have failed. */
+  readonly #ownSizes = new Set<number>()
   #enlargedUntilMs = 0
 
   constructor(server: WatchedRedo, onError: EngineEvents['onError']) {
@@ -96,10 +96,13 @@ export class RedoWatch {
     this.#last = { ...now, atMs }
     if (before !== undefined && isDeadlocked(before, now)) return this.#enlarge(now)
     if (atMs < this.#enlargedUntilMs) return
-    if (this.#server.mayGrow()) return this.#followLoad(now, atMs)
-    // Otherwise a parameter group has set another capacity meanwhile.
-    if (this.#ownBytes === now.capacityBytes) await this.#resize(this.#server.configuredBytes())
-    this.#ownBytes = this.#window = undefined
+    // A size from a parameter group or from `SET GLOBAL` stays.
+    const isOwn = this.#ownSizes.has(now.capacityBytes)
+    const configuredBytes = this.#server.configuredBytes()
+    if (this.#server.mayGrow() && (isOwn || now.capacityBytes === configuredBytes)) return this.#followLoad(now, atMs)
+    if (isOwn) await this.#resize(configuredBytes)
+    this.#ownSizes.clear()
+    this.#window = undefined
   }
 
   async #followLoad(now: RedoState, atMs: number): Promise<void> {
@@ -125,7 +128,7 @@ export class RedoWatch {
   }
 
   async #resize(bytes: number): Promise<void> {
-    this.#ownBytes = bytes
+    this.#ownSizes.add(bytes)
     await this.#session.query(`SET GLOBAL ${REDO_CAPACITY} = ${bytes}`, ANSWER_MS_MAX)
   }
 
