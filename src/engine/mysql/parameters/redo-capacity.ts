@@ -23,7 +23,7 @@ const RECOVERY_MS = { start: 1500, dirtyPage: 0.2, usedMib: 35 }
 export const REDO_BYTES_MAX = 192 * MIB
 const STEP_BYTES = 32 * MIB
 
-/** The work that a recovery would have. */
+/** The work of a recovery at this moment. */
 export interface RedoLoad {
   readonly usedBytes: number
   readonly dirtyPages: number
