@@ -14,8 +14,9 @@ const PAGE = new Uint8Array(8192).fill(1)
 const OWNER = { uid: 0, gid: 0 }
 const MIB = 1 << 20
 
-it('a reader whose overlay is nearly full can wait for its sessions to end; one whose overlay is full cannot', async () => {
-  using fleet = await LocalFleet.start()
+const scratch = (bytesMax: number) => ({ file: new MemoryDisk().create('scratch'), bytesMax })
+
+async function createDatabase(fleet: LocalFleet) {
   const client = fleet.client()
   const common: Omit<ServedVolume, 'scratch'> = {
     engine: 'imaginary',
@@ -30,7 +31,6 @@ it('a reader whose overlay is nearly full can wait for its sessions to end; one 
     onFenced: () => {},
     onError: assert.fail,
   }
-  const scratch = (bytesMax: number) => ({ file: new MemoryDisk().create('scratch'), bytesMax })
   const writer = await openWriter({ ...common, scratch: scratch(8 * MIB) })
   const { ino: data } = await writer.files.mkdir(ROOT_INO, DATA_FOLDER, 0o700, OWNER)
   for (const name of ['complete', 'table']) {
@@ -38,7 +38,12 @@ it('a reader whose overlay is nearly full can wait for its sessions to end; one 
     await writer.files.write(ino, 0, PAGE)
   }
   await writer.sync()
+  return { common, writer, data }
+}
 
+it('a reader whose overlay is nearly full can wait for its sessions to end; one whose overlay is full cannot', async () => {
+  using fleet = await LocalFleet.start()
+  const { common, writer } = await createDatabase(fleet)
   const limitBytes = 2 * MIB
   const reader = await openReader({ ...common, scratch: scratch(limitBytes) })
   const table: Ino = reader.files.lookup(reader.files.lookup(ROOT_INO, DATA_FOLDER).ino, 'table').ino
@@ -58,3 +63,28 @@ it('a reader whose overlay is nearly full can wait for its sessions to end; one 
 
 const whenOf = ({ rebuild, rebuildWhen }: ServedFiles): string | undefined =>
   rebuild === null ? undefined : rebuildWhen
+
+it("a reader waits for its writer's first checkpoint as long as the writer writes, up to five minutes", async (t) => {
+  using fleet = await LocalFleet.start()
+  const { common, writer, data } = await createDatabase(fleet)
+  const { ino: table } = writer.files.lookup(data, 'table')
+  let nowMs = 0
+  t.mock.method(performance, 'now', () => nowMs)
+  /** Each look at the volume takes 100 s. */
+  async function waitedMs(isWriting: boolean): Promise<number> {
+    const startMs = nowMs
+    async function recoveringBytes(): Promise<number> {
+      nowMs += 100_000
+      if (isWriting) await writer.files.write(table, 0, PAGE.with(0, nowMs / 100_000))
+      await writer.sync()
+      await fleet.announced()
+      return MIB
+    }
+    const promotion = { recoveringBytes, isLog: () => false, plan: () => assert.fail() }
+    await (await openReader({ ...common, rules: { ...ENGINE_RULES, promotion }, scratch: scratch(MIB) })).close()
+    return nowMs - startMs
+  }
+  assert.equal(await waitedMs(false), 200_000)
+  assert.equal(await waitedMs(true), 300_000)
+  await writer.close()
+})

@@ -17,7 +17,7 @@ import { StoreError } from '../../backup/stores/store-error.ts'
 import { FileSystem } from '../../filesystem/file-system.ts'
 import { VolumeError } from '../../protocol/errors.ts'
 import type { LeaseTerms } from '../../protocol/lease-terms.ts'
-import { blockNumber, type Lsn, lsn } from '../../protocol/lsn.ts'
+import { blockNumber, type Lsn, lsn, ZERO_LSN } from '../../protocol/lsn.ts'
 import { OverlayStore } from '../../volume/reading/overlay-store.ts'
 import { type LeaseHolder, readerLease, type StorageLease } from '../../volume/reading/storage-lease.ts'
 import type { BlockView } from '../../volume/reading/volume-view.ts'
@@ -38,11 +38,12 @@ import { UsedBytes } from './used-bytes.ts'
 
 /** The pause between attempts to open a volume that has no database yet, or whose nodes do not answer. */
 const OPEN_RETRY_MS = 250
-/**
- * The wait for a writer's first checkpoint (`PromotionRules.recoveringBytes`), after which serving reads matters more. A reader
- * needs about as long to replay that log itself.
- */
-const checkpointMsMax = (logBytes: number): number => Math.min(Math.max(10_000, (logBytes / 2 ** 20) * 600), 90_000)
+/** The pause grows with the wait up to this time, as each attempt takes CPU time from the writer that is awaited. */
+const OPEN_RETRY_MS_MAX = 1000
+/** The wait for a writer's first checkpoint (`PromotionRules.recoveringBytes`), after which serving reads matters more. */
+const CHECKPOINT_MS_MAX = 300_000
+/** The wait ends sooner if nothing is written for about the time that a reader needs to replay the log itself. */
+const silentMsMax = (logBytes: number): number => Math.min(Math.max(10_000, (logBytes / 2 ** 20) * 600), 90_000)
 /** The pause between attempts to read a block that no copy returns. */
 const READ_RETRY_MS = 100
 /** The interval between checks, in which an engine cannot write more than the disk's reserve. */
@@ -80,6 +81,7 @@ async function openView(served: ServedVolume): Promise<ReaderView> {
   const { fleet, volume, readPoint, rules, left, isWanted } = served
   const at = readPointOf(left) ?? readPoint
   const startedMs = performance.now()
+  let written = { lsn: ZERO_LSN, atMs: startedMs }
   for (;;) {
     try {
       const restoring = at === undefined ? await openRestoring(served) : undefined
@@ -88,7 +90,10 @@ async function openView(served: ServedVolume): Promise<ReaderView> {
       if (files !== undefined) {
         const mayWait = at === undefined && restoring === undefined
         const logBytes = (mayWait && (await rules.promotion?.recoveringBytes(files))) || 0
-        if (logBytes === 0 || performance.now() - startedMs >= checkpointMsMax(logBytes)) return view
+        const nowMs = performance.now()
+        if (view.readPoint > written.lsn) written = { lsn: view.readPoint, atMs: nowMs }
+        const isLate = nowMs - written.atMs >= silentMsMax(logBytes) || nowMs - startedMs >= CHECKPOINT_MS_MAX
+        if (logBytes === 0 || isLate) return view
         served.onStorageResponse?.()
       }
       await view.close()
@@ -96,7 +101,7 @@ async function openView(served: ServedVolume): Promise<ReaderView> {
       if (!isRetryable(error)) throw error
     }
     if (!isWanted()) throw new VolumeError('Closed', 'the volume is no longer needed')
-    await pause(OPEN_RETRY_MS)
+    await pause(Math.min(Math.max(OPEN_RETRY_MS, (performance.now() - startedMs) / 20), OPEN_RETRY_MS_MAX))
   }
 }
 
