@@ -71,6 +71,30 @@ describe('a cluster in its desired state', () => {
   })
 })
 
+describe('a reader that cannot be promoted in place, and would take over from a busy writer,', () => {
+  const diverged = (name: string, connections = 0) => readerSays(name, { promotion: 'diverged', connections })
+  const restarted = (shortCheckpointsMs: number | undefined, seen: readonly ObservedInstance[], more: Sketch = {}) =>
+    plan({
+      seen: [writerSays({ shortCheckpointsMs }), diverged('demo-2'), diverged('demo-3'), ...seen],
+      ...more,
+    }).flatMap((step) => (step.do === 'decide' && step.decision.kind === 'restart' ? step.decision.instance : []))
+
+  it('is restarted at once without sessions, and after five minutes with them', () => {
+    assert.deepEqual(restarted(30_000, []), ['demo-2'])
+    assert.deepEqual(restarted(299_000, [diverged('demo-2', 1)]), [])
+    assert.deepEqual(restarted(300_000, [diverged('demo-2', 1)]), ['demo-2'])
+  })
+  it('continues if the writer is not busy, or another reader can take over', () => {
+    assert.deepEqual(restarted(undefined, []), [])
+    assert.deepEqual(restarted(300_000, [readerSays('demo-3', { promotion: 'possible' })]), [])
+  })
+  it('continues in maintenance mode, and while another reader starts', () => {
+    const machines = stateOf({}).machines.map((each) => ({ ...each, maintenance: 'region' as const }))
+    assert.deepEqual(restarted(300_000, [], { machines }), [])
+    assert.deepEqual(restarted(300_000, [readerSays('demo-3', { state: 'starting' })]), [])
+  })
+})
+
 describe('the writer is replaced', () => {
   it('when it has ended', () =>
     assert.deepEqual(failoverTo({ seen: [writerSays({}, { phase: 'gone', reason: 'it was killed' })] }), [

@@ -29,6 +29,7 @@ import { isAvailable, isSilent, type Observation } from './availability.ts'
 import { currentBacktrack, isRetiring, planBacktrack } from './backtrack.ts'
 import { type ClusterState, type DesiredState, writerOf } from './cluster-state.ts'
 import type { Decision } from './decision.ts'
+import { divergedSuccessorReason } from './diverged-successor.ts'
 import { isTurnToFollow, shouldReconnect } from './follow-order.ts'
 import { hostOf, lossReason } from './host-loss.ts'
 import { failureOf } from './instance-health.ts'
@@ -210,7 +211,10 @@ function planRunningReader(instance: InstanceRecord, seen: ObservedInstance, sta
   const { name } = instance
   const writerReport = state.seen.get(state.cluster.writer ?? '')?.report
   const why =
-    failureOf(seen, 'reader', state) ?? strandedReason(name, state) ?? versionProblem(seen.report, writerReport)
+    failureOf(seen, 'reader', state) ??
+    strandedReason(name, state) ??
+    versionProblem(seen.report, writerReport) ??
+    divergedSuccessorReason(instance, state)
   return why === undefined
     ? planFollowing(seen, state)
     : decide({ kind: 'restart', instance: name, reason: 'rebuilt', why, ending: 'kill' })

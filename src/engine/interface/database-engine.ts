@@ -197,6 +197,8 @@ export interface EngineReport {
   readonly accessRevision?: number | undefined
   /** The log that a recovery would replay, if there is so much that `checkpoint` takes less time. */
   readonly longReplay?: { readonly from: number; readonly to: number } | undefined
+  /** How long a busy writer has checkpointed often only because the next reader cannot be promoted in place. */
+  readonly shortCheckpointsMs?: number | undefined
   /** Missing until a writer has detached a copy (`EngineInstance.origin`). */
   readonly detached?: Detached | undefined
   /** Missing unless the server of a multi-master cluster runs. */

@@ -64,7 +64,7 @@ import { hasUnprotectedWorkers, protectWorkers } from './process/worker-protecti
 import { PostgresGlobal } from './replication/global-database.ts'
 import { ensureMaster, ensureReplicationRole, protectServerRoles } from './roles/roles.ts'
 import type { Query } from './sql/session.ts'
-import { CheckpointPacer } from './supervision/checkpoint-pacer.ts'
+import { CheckpointPacer, type LongReplayObstacle } from './supervision/checkpoint-pacer.ts'
 import { NO_FIGURES, StartWatch } from './supervision/engine-watch.ts'
 import { IamUsers } from './supervision/iam-users.ts'
 import { PostgresMemory } from './supervision/postgres-memory.ts'
@@ -243,6 +243,7 @@ export class PostgresDatabase implements DatabaseEngine {
       detached: this.#detached,
       accessRevision: this.#access.revision,
       longReplay: this.#pacer?.longReplay,
+      shortCheckpointsMs: this.#pacer?.shortCheckpointsMs,
     }
   }
 
@@ -429,7 +430,7 @@ export class PostgresDatabase implements DatabaseEngine {
     return new CheckpointPacer({
       space: () => this.#space,
       walLsn: () => this.#running?.figures.walLsn ?? null,
-      allowsLongReplay: (needsRestart) => this.#allowsLongReplay(needsRestart),
+      longReplayObstacle: (needsRestart) => this.#longReplayObstacle(needsRestart),
       sample: () => this.#server.session((query) => sampleWrites(query, this.#server.version.major)),
       checkpoint: () => this.#server.checkpoint(),
       reconfigure: () => this.#reconfigure(),
@@ -437,13 +438,15 @@ export class PostgresDatabase implements DatabaseEngine {
     })
   }
 
-  #allowsLongReplay(needsRestart: boolean): boolean {
+  #longReplayObstacle(needsRestart: boolean): LongReplayObstacle | undefined {
     // The checkpoint after a recovery must fit into the reserve of a full disk.
-    if ('max_wal_size' in this.#parameters() || this.#space.isShort || this.global.isMember) return false
+    if ('max_wal_size' in this.#parameters() || this.#space.isShort || this.global.isMember) return 'other'
     const readers = this.#members.filter(({ role }) => role === 'reader')
-    if (readers.length === 0) return true
+    if (readers.length === 0) return undefined
     const { isPromotable = false, lagMs = null } = readers.find((each) => each.isSuccessor) ?? {}
-    return !needsRestart && isPromotable && lagMs !== null && lagMs < REPLAY_MS_MAX
+    if (needsRestart || lagMs === null) return 'other'
+    if (!isPromotable) return 'reader'
+    return lagMs < REPLAY_MS_MAX ? undefined : 'other'
   }
 
   async #startServer(writable: Promise<void> | undefined): Promise<void> {

@@ -103,6 +103,7 @@ export interface InstanceReport {
   /** `EngineReport.accessRevision`, or null. Missing if the instance or its agent is of a version that is always open. */
   readonly accessRevision?: number | null
   readonly longReplay?: EngineReport['longReplay']
+  readonly shortCheckpointsMs?: EngineReport['shortCheckpointsMs']
   /** `certificateId` of the certificate that the engine has loaded at the latest command `configure`; missing before one. */
   readonly certificateId?: string
   /** null for a provisioned instance. */
@@ -196,6 +197,7 @@ export function reportOf(state: InstanceState, status: InstanceStatus): Instance
     holdsCommits: status.holdsCommits ?? false,
     accessRevision: engine?.accessRevision ?? null,
     ...(engine?.longReplay && { longReplay: engine.longReplay }),
+    ...(engine?.shortCheckpointsMs && { shortCheckpointsMs: engine.shortCheckpointsMs }),
     capacity: status.capacity ?? null,
     ...(status.certificateId && { certificateId: status.certificateId }),
     ...(status.isolation && { isolation: status.isolation }),
@@ -296,6 +298,7 @@ export function readReport(raw: unknown): InstanceReport | undefined {
     ...(isRecord(longReplay) && {
       longReplay: { from: numberOrNull(longReplay.from) ?? 0, to: numberOrNull(longReplay.to) ?? 0 },
     }),
+    ...(typeof raw.shortCheckpointsMs === 'number' && { shortCheckpointsMs: raw.shortCheckpointsMs }),
     ...(detached && { detached }),
     ...(isRecord(raw.isolation) && { isolation: { problem: textOrNull(raw.isolation.problem) } }),
     ...(isRecord(raw.group) && { group: readGroupReport(raw.group) }),

@@ -107,8 +107,28 @@ describe('the checkpoint distance', { skip: whyNoMount() ?? false }, () => {
     assert.equal(await select('sum(n) FROM counters'), 1000 * updates)
   })
 
-  it("grows again on the new writer, and yields to the user's setting", async () => {
+  it('grows again on the new writer', async () => {
     await writeUntil('the distance has grown', async () => (await walSizeMib()) > 8)
+  })
+
+  it("grows again after a crash of the writer's engine, which the reader has outlived", async () => {
+    const { writer, reader } = await cluster.instances()
+    process.kill(writer.enginePid!, 'SIGKILL')
+    await until(
+      'the engine is back',
+      () =>
+        walSizeMib().then(
+          (mib) => mib === 8,
+          () => false,
+        ),
+      MS_MAX,
+    )
+    assert.equal((await cluster.instances()).reader.enginePid, reader.enginePid)
+    await writeUntil('the distance has grown', async () => (await walSizeMib()) > 8)
+    assert.notEqual((await cluster.instances()).reader.enginePid, reader.enginePid)
+  })
+
+  it("yields to the user's setting", async () => {
     await setParameters(home, { max_wal_size: '1000' }, 'immediate')
     await writeUntil("the user's setting", async () => (await walSizeMib()) === 1000)
   })

@@ -25,12 +25,19 @@ const LIGHT_BYTES_MAX = (DISTANCE_BYTES_MIN * SAMPLE_MS) / FORGET_MS
 /** WAL that changes this many times more pages than that of the last interval is another kind of load, as after a bulk load. */
 const SCATTER_FACTOR = 3
 
+/** A writer is busy if the shortest distance makes it checkpoint three times a minute instead of once. */
+const BUSY_BYTES_PER_MS = (3 * DISTANCE_BYTES_MIN) / 60_000
+const BUSY_WINDOW_MS = 30_000
+
+/** `reader`: the reader that would take over cannot be promoted in place, and nothing else keeps the distance short. */
+export type LongReplayObstacle = 'reader' | 'other'
+
 export interface PacedWriter {
   space(): VolumeSpace
   /** Returns the end of the WAL as last seen, without a query. */
   walLsn(): string | null
-  /** Whether only restarts, clones and backtracks would replay WAL. A failover that has to replay it has no time to spare. */
-  allowsLongReplay(needsRestart: boolean): boolean
+  /** Returns undefined if only restarts, clones and backtracks would replay WAL. A failover that replays it has no time to spare. */
+  longReplayObstacle(needsRestart: boolean): LongReplayObstacle | undefined
   sample(): Promise<WriteSample>
   checkpoint(): Promise<void>
   /** Applies `distanceBytes` and `commitDelayUs`. */
@@ -52,6 +59,8 @@ export class CheckpointPacer {
   readonly #densities: number[] = []
   #usualDensity = 0
   #lightMs = 0
+  /** Set while a reader keeps the distance short: the start of the current window, and the time of the busy ones before it. */
+  #heldShort: { readonly from: WriteSample; readonly busyMs: number } | undefined
 
   constructor(writer: PacedWriter, pause = pauseUnlessAborted) {
     this.#writer = writer
@@ -78,6 +87,11 @@ export class CheckpointPacer {
     return this.#distanceBytes > DISTANCE_BYTES_MIN && to - from > 2 * DISTANCE_BYTES_MIN ? { from, to } : undefined
   }
 
+  /** `EngineReport.shortCheckpointsMs` */
+  get shortCheckpointsMs(): number | undefined {
+    return this.#heldShort?.busyMs || undefined
+  }
+
   /** Resolves when `longReplay` shows the result. Requests that wait together share one checkpoint. */
   checkpoint(): Promise<void> {
     return this.#checkpoints.refresh(async () => {
@@ -92,9 +106,9 @@ export class CheckpointPacer {
 
   /** A lightly loaded writer is not queried, as each session costs a process. */
   #isWorthSampling(): boolean {
-    if (this.#distanceBytes > DISTANCE_BYTES_MIN || this.#commitDelayUs > 0) return true
+    if (this.#distanceBytes > DISTANCE_BYTES_MIN || this.#commitDelayUs > 0 || this.shortCheckpointsMs) return true
     const lsn = this.#writer.walLsn()
-    if (lsn === null || !this.#writer.allowsLongReplay(false)) return false
+    if (lsn === null || this.#writer.longReplayObstacle(false) === 'other') return false
     return Number(parseWalLsn(lsn)) - (this.#last?.end ?? 0) >= DISTANCE_BYTES_MIN / 2
   }
 
@@ -102,7 +116,7 @@ export class CheckpointPacer {
     if (!this.#isWorthSampling()) return
     const writer = this.#writer
     const sample = await writer.sample().catch(async (error: unknown) => {
-      if (!writer.allowsLongReplay(false)) await this.#apply(DISTANCE_BYTES_MIN, 0)
+      if (writer.longReplayObstacle(false) !== undefined) await this.#apply(DISTANCE_BYTES_MIN, 0)
       throw error
     })
     const newBytes = sample.end - (this.#last?.end ?? 0)
@@ -112,10 +126,20 @@ export class CheckpointPacer {
     this.#last = sample
     const hasLongReplay = this.longReplay !== undefined
     const adapted = this.#adapt(sample)
-    const isAllowed = writer.allowsLongReplay(sample.needsRestart) && this.#lightMs < FORGET_MS
+    const obstacle = writer.longReplayObstacle(sample.needsRestart)
+    this.#noteObstacle(obstacle, sample)
+    const isAllowed = obstacle === undefined && this.#lightMs < FORGET_MS
     await this.#apply(isAllowed ? adapted : DISTANCE_BYTES_MIN, this.#delayAfter(sample))
     // PostgreSQL would wait for the next WAL file, or for `checkpoint_timeout`.
     if (hasLongReplay && (isIdle || !isAllowed)) await this.checkpoint()
+  }
+
+  #noteObstacle(obstacle: LongReplayObstacle | undefined, sample: WriteSample): void {
+    const { from, busyMs } = this.#heldShort ?? { from: sample, busyMs: 0 }
+    const ms = sample.atMs - from.atMs
+    const isBusy = sample.end - from.end >= ms * BUSY_BYTES_PER_MS
+    if (obstacle !== 'reader') this.#heldShort = undefined
+    else this.#heldShort = ms < BUSY_WINDOW_MS ? { from, busyMs } : { from: sample, busyMs: isBusy ? busyMs + ms : 0 }
   }
 
   async #apply(distanceBytes: number, delayUs: number): Promise<void> {

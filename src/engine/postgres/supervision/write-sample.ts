@@ -14,6 +14,7 @@ const pageWrites = (major: number): string =>
     ? 'SELECT buffers_checkpoint + buffers_clean + buffers_backend FROM pg_stat_bgwriter'
     : "SELECT sum(writes) FROM pg_stat_io WHERE object = 'relation'"
 
+/** `hot_standby` waits for a restart after each crash recovery (`PROMOTION_SETTINGS`), but only on the writer. */
 const sampleQuery = (major: number): string => `
   SELECT (lsn - '0/0')::float8 AS "end", (redo_lsn - '0/0')::float8 AS redo, (${pageWrites(major)})::float8 AS pages,
     (SELECT count(*) FROM pg_ls_dir('pg_wal') AS name WHERE name ~ '^[0-9A-F]{24}$')::float8
@@ -21,7 +22,8 @@ const sampleQuery = (major: number): string => `
     pg_snapshot_xmax(pg_current_snapshot())::text AS transactions,
     pg_size_bytes(current_setting('shared_buffers'))::float8 AS "bufferBytes",
     EXISTS (SELECT FROM pg_replication_slots) OR EXISTS (SELECT FROM pg_prepared_xacts)
-      OR EXISTS (SELECT FROM pg_settings WHERE pending_restart) OR NOT current_setting('data_checksums')::bool AS "needsRestart",
+      OR EXISTS (SELECT FROM pg_settings WHERE pending_restart AND name <> 'hot_standby')
+      OR NOT current_setting('data_checksums')::bool AS "needsRestart",
     CASE WHEN file_offset >= ${TAIL_BYTES} THEN pg_read_binary_file(
       'pg_wal/' || file_name, file_offset - file_offset % ${WAL_PAGE_BYTES} - ${TAIL_BYTES}, ${TAIL_BYTES}, true
     ) END AS tail
