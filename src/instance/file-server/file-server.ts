@@ -232,7 +232,7 @@ export class FileServer {
       readPoint: readPoint === undefined ? undefined : lsn(readPoint),
       folder,
       cacheBytes,
-      onStorageResponse: () => this.#watch?.noteResponse(performance.now()),
+      onStorageResponse: (pauseMs) => this.#watch?.noteResponse(performance.now(), pauseMs),
       scanBytesMax: cachesPages ? SCAN_BYTES_MAX : Number.POSITIVE_INFINITY,
       scratch: scratchOf(scratch, scratchBytesMax, keys?.scratch),
       left,

@@ -83,6 +83,7 @@ async function openView(served: ServedVolume): Promise<ReaderView> {
   const startedMs = performance.now()
   let written = { lsn: ZERO_LSN, atMs: startedMs }
   for (;;) {
+    const pauseMs = Math.min(Math.max(OPEN_RETRY_MS, (performance.now() - startedMs) / 20), OPEN_RETRY_MS_MAX)
     try {
       const restoring = at === undefined ? await openRestoring(served) : undefined
       const view = restoring ?? (await fleet.volumes.view(volume, at, { isFixed: true }))
@@ -94,14 +95,14 @@ async function openView(served: ServedVolume): Promise<ReaderView> {
         if (view.readPoint > written.lsn) written = { lsn: view.readPoint, atMs: nowMs }
         const isLate = nowMs - written.atMs >= silentMsMax(logBytes) || nowMs - startedMs >= CHECKPOINT_MS_MAX
         if (logBytes === 0 || isLate) return view
-        served.onStorageResponse?.()
+        served.onStorageResponse?.(pauseMs)
       }
       await view.close()
     } catch (error) {
       if (!isRetryable(error)) throw error
     }
     if (!isWanted()) throw new VolumeError('Closed', 'the volume is no longer needed')
-    await pause(Math.min(Math.max(OPEN_RETRY_MS, (performance.now() - startedMs) / 20), OPEN_RETRY_MS_MAX))
+    await pause(pauseMs)
   }
 }
 

@@ -55,8 +55,8 @@ export interface ServedVolume {
   readonly cacheBytes: number
   /** The part of it that scans use: less if the kernel caches their pages as well. */
   readonly scanBytesMax: number
-  /** Called while opening the files waits for something other than storage. */
-  readonly onStorageResponse?: () => void
+  /** Called while opening the files waits for something other than storage, with the time until its next request. */
+  readonly onStorageResponse?: (pauseMs: number) => void
   readonly scratch: ScratchFileLimit
   /** The state of the previous file server, if programs have its files open. */
   readonly left: FilesLeft | undefined

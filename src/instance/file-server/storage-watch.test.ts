@@ -18,6 +18,12 @@ describe('the storage counts as waiting', () => {
     assert.equal(watch.check({ unackedBytes: 4, vdl: 7 }, 2000), 'ok')
   })
 
+  it('a second after the pause between two attempts to open the volume, not during it', () => {
+    const watch = new StorageWatch(0)
+    watch.noteResponse(500, 1000)
+    assert.deepEqual([watch.check(undefined, 2499), watch.check(undefined, 2500)], ['ok', 'waiting'])
+  })
+
   it('but not if there are no pending writes', () => {
     const watch = new StorageWatch(0)
     for (let ms = 0; ms < 10_000; ms += 250) assert.equal(watch.check({ unackedBytes: 0, vdl: 5 }, ms), 'ok')

@@ -18,8 +18,9 @@ export class StorageWatch {
     this.#movedAtMs = nowMs
   }
 
-  noteResponse(nowMs: number): void {
-    this.#movedAtMs = nowMs
+  /** @param pauseMs the time until the next request, in which no response is due */
+  noteResponse(nowMs: number, pauseMs: number): void {
+    this.#movedAtMs = nowMs + pauseMs
   }
 
   /** Call this a few times a second. @param writer undefined while the volume is being opened */
