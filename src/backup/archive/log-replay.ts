@@ -13,6 +13,8 @@ export interface ReplayTarget {
   write(changes: readonly Change[]): Promise<unknown>
   /** Begins to fetch blocks that may be read soon, several at a time. */
   fetchAhead?(blocks: Iterable<number>): void
+  /** Loads blocks that are about to be overwritten, so that their changes become deltas. */
+  loadForDeltas?(first: BlockNumber, count: number): Promise<void> | undefined
 }
 
 /** Changed blocks in memory. */
@@ -69,11 +71,14 @@ export class LogReplay {
     for (const { first, count } of this.#trims) await this.#target.write([{ trim: blockNumber(first), count }])
     this.#trims = []
     const perTransaction = Math.max(1, Math.floor(TRANSACTION_BYTES / this.#target.blockBytes))
-    const blocks = [...this.#changed].sort(([a], [b]) => a - b)
-    for (let i = 0; i < blocks.length; i += perTransaction)
-      await this.#target.write(
-        blocks.slice(i, i + perTransaction).map(([block, bytes]) => ({ block: blockNumber(block), bytes })),
-      )
+    const changes = [...this.#changed]
+      .sort(([a], [b]) => a - b)
+      .map(([block, bytes]) => ({ block: blockNumber(block), bytes }))
+    for (let i = 0; i < changes.length; i += perTransaction) {
+      const transaction = changes.slice(i, i + perTransaction)
+      await Promise.all(transaction.map(({ block }) => this.#target.loadForDeltas?.(block, 1)))
+      await this.#target.write(transaction)
+    }
     this.#changed.clear()
   }
 }

@@ -6,7 +6,8 @@ import fc from '../../../test/support/harness/properties.ts'
 import { openNew, put, trim, writeDurably } from '../../../test/support/storage/blocks.ts'
 import { type LocalClient, LocalFleet, SMALL } from '../../../test/support/storage/local-fleet.ts'
 import { assertRestored } from '../../../test/support/storage/restored-volume.ts'
-import { lsn, type VolumeId, volumeName } from '../../protocol/lsn.ts'
+import { blockNumber, lsn, type VolumeId, volumeName } from '../../protocol/lsn.ts'
+import { DEFAULT_NODE_OPTIONS } from '../../storage/context/node-options.ts'
 import { newRecoveryKey } from '../repository/recovery-key.ts'
 import { Repository, type SealedObject } from '../repository/repository.ts'
 import { uploadVolume } from '../snapshots/snapshot-upload.ts'
@@ -211,6 +212,37 @@ describe('the archive of a volume', () => {
       }),
       { numRuns: someRuns(12), endOnFailure: true },
     )
+  })
+
+  it('restores small changes as deltas, also of more blocks than its writer caches', async () => {
+    const geometry = { blockBytes: 8192, blocksPerGroup: 4096 }
+    using fleet = await LocalFleet.start({ node: DEFAULT_NODE_OPTIONS })
+    const client = fleet.client()
+    const { volumes } = client
+    const writer = await volumes.open(await volumes.create(geometry), { cacheBytes: 64 << 20 })
+    const archiving = new Archiving(fleet, client, writer.volume.volume, new MemoryStore())
+    const blocks = Array.from({ length: geometry.blocksPerGroup }, (_, i) => ({
+      block: blockNumber(i),
+      bytes: crypto.getRandomValues(new Uint8Array(geometry.blockBytes)),
+    }))
+    const writeAll = async () => {
+      for (let i = 0; i < blocks.length; i += 128) await writeDurably(writer, ...blocks.slice(i, i + 128))
+      await fleet.pass(SECOND_MS)
+    }
+    await writeAll()
+    await archiving.start()
+    for (const { bytes } of blocks) bytes[100]! ^= 1
+    await writeAll()
+    await archiving.archiveAll()
+
+    const id = volumes.newId()
+    const origin = { location: 'memory', region: 'one', key: KEY }
+    await restoreArchive(volumes, { id }, archiving.archive, undefined, origin, () => true)
+    const restored = await volumes.open(id)
+    // LSNs count the bytes of the log.
+    const excess = (restored.vdl - writer.vdl) / (blocks.length * geometry.blockBytes)
+    assert.ok(excess < 0.1, `the restore logged ${excess} times the data more than its source`)
+    for (const { block, bytes } of blocks) assert.deepEqual(await restored.read(block), bytes)
   })
 
   it('equals a volume with blocks that were written with zeros, and no other content', async (context) => {

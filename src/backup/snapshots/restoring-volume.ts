@@ -302,6 +302,11 @@ export class RestoringVolume {
     if (this.#missing.size === 0) this.#writer.prefetch(first, count)
   }
 
+  loadForDeltas(first: BlockNumber, count: number): Promise<void> | undefined {
+    const isWritten = this.#missingIn(first, count).every((chunk) => chunk.isWritten)
+    return isWritten ? this.#writer.loadForDeltas(first, count) : undefined
+  }
+
   fetchAhead(blocks: Iterable<number>): void {
     if (this.#missing.size === 0) return
     for (const number of new Set(Array.from(blocks, (block) => this.#numberOf(block)))) {

@@ -7,8 +7,8 @@ import type { Repository } from '../repository/repository.ts'
 import type { RestoreOrigin } from './restore-state.ts'
 import { RestoringVolume } from './restoring-volume.ts'
 
-/** Blocks are written once, so the writer does not need them again. */
-const CACHE_BYTES = 1 << 20
+/** Holds the previous versions for one transaction of replayed log, beside the blocks that are not durable yet. */
+const CACHE_BYTES = 16 << 20
 /** How long a copy continues that is no longer wanted. */
 const CHECK_MS = 200
 
