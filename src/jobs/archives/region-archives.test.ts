@@ -459,8 +459,9 @@ describe('a history budget', () => {
         offered: times.map((ms) => ms >= restorableSinceMs(cluster())),
       }
     }
+    // The clock runs on during a trim, so the window begins 5 s early. The times are at least 14 s apart.
     const trimBefore = (timeMs: number) =>
-      trim({ historyBudget: 1, backtrackSeconds: Math.ceil((Date.now() - timeMs) / 1000) })
+      trim({ historyBudget: 1, backtrackSeconds: Math.ceil((Date.now() - timeMs) / 1000) + 5 })
     /** The path of the chunk with `FAR_BLOCK`. */
     async function chunk(): Promise<string> {
       const repository = await home.stores.readable(home.record.store)
