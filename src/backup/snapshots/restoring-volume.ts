@@ -303,7 +303,7 @@ export class RestoringVolume {
   }
 
   loadForDeltas(first: BlockNumber, count: number): Promise<void> | undefined {
-    const isWritten = this.#missingIn(first, count).every((chunk) => chunk.isWritten)
+    const isWritten = this.#missing.size === 0 || this.#missingIn(first, count).every((chunk) => chunk.isWritten)
     return isWritten ? this.#writer.loadForDeltas(first, count) : undefined
   }
 
