@@ -62,7 +62,8 @@ class TestHome implements AsyncDisposable {
   }
 
   static async create(): Promise<TestHome> {
-    const fleet = await LocalFleet.start()
+    // Expiry goes by the real clock. With older times, it would delete every chain but the last.
+    const fleet = await LocalFleet.start({ wallClockMs: Date.now() })
     const client = fleet.client()
     return new TestHome(fleet, client, await openNew(fleet, client))
   }
@@ -121,9 +122,11 @@ class TestHome implements AsyncDisposable {
 
   /** Writes a value, and waits until the archive has it. @returns a time at which the block had the value */
   async archived(value: number): Promise<number> {
-    await until('there is a complete copy', async () => {
+    // A base alone may be of a chain that has ended, and the value would fall into the gap.
+    const startedMs = this.fleet.wallClockMs
+    await until('the archive has caught up', async () => {
       await this.pass(5)
-      return this.archives.records().some(({ base }) => base !== null)
+      return this.archives.records().some((each) => (this.archives.restorableUntilMs(each) ?? 0) >= startedMs)
     })
     await writeDurably(this.writer, put(1, value))
     await this.fleet.pass(2 * STEP_MS)
@@ -195,7 +198,10 @@ describe('the continuous backup of a cluster', () => {
     renameSync(home.place, `${home.place}-away`)
     await writeDurably(home.writer, put(1, 2))
     await home.pass(40)
-    assert.match(home.archives.problems.join(), /does not exist/)
+    await until('the store is missed', async () => {
+      await home.pass(1)
+      return home.archives.problems.join().includes('does not exist')
+    })
     renameSync(`${home.place}-away`, home.place)
     const after = await home.archived(3)
     assert.deepEqual([await home.valueAt(before), await home.valueAt(after), await home.valueAt(null)], [1, 3, 3])
