@@ -13,32 +13,61 @@ export interface ReplayTarget {
   write(changes: readonly Change[]): Promise<unknown>
   /** Begins to fetch blocks that may be read soon, several at a time. */
   fetchAhead?(blocks: Iterable<number>): void
-  /** Loads blocks that are about to be overwritten, so that their changes become deltas. */
+  /** Loads blocks that are about to be overwritten into a cache, so that their changes become deltas. */
   loadForDeltas?(first: BlockNumber, count: number): Promise<void> | undefined
 }
 
 /** Changed blocks in memory. */
 const CHANGED_BYTES_MAX = 64 << 20
-/** Larger transactions would delay other volumes on the same nodes. */
-const TRANSACTION_BYTES = 1 << 20
+/** The blocks that are read or written together. Larger transactions would delay other volumes on the same nodes. */
+const BATCH_BYTES = 1 << 20
+
+const changesContent = ({ kind }: RedoRecord): boolean => kind !== RecordKind.CONTROL && kind !== RecordKind.TRIM
 
 export class LogReplay {
   readonly #target: ReplayTarget
+  readonly #batchBlocks: number
   readonly #changed = new Map<number, Uint8Array>()
   #trims: { readonly first: number; readonly count: number }[] = []
 
   constructor(target: ReplayTarget) {
     this.#target = target
+    this.#batchBlocks = Math.max(1, Math.floor(BATCH_BYTES / target.blockBytes))
   }
 
   /** @param records in the order of their LSNs, after those of earlier calls */
   async apply(records: readonly RedoRecord[]): Promise<void> {
-    const { blocksPerGroup, blockBytes } = this.#target
-    const changes = records.filter(({ kind }) => kind !== RecordKind.CONTROL && kind !== RecordKind.TRIM)
-    this.#target.fetchAhead?.(new Set(changes.map(({ group, block }) => group * blocksPerGroup + block)))
+    this.#target.fetchAhead?.(new Set(records.filter(changesContent).map((record) => this.#blockOf(record))))
+    for (let i = 0; i < records.length; i += this.#batchBlocks) {
+      const batch = records.slice(i, i + this.#batchBlocks)
+      const deltas = batch.filter((record) => changesContent(record) && record.kind !== RecordKind.FULL)
+      await this.#load(deltas.map((record) => this.#blockOf(record)).filter((block) => !this.#changed.has(block)))
+      await this.#applyInOrder(batch)
+    }
+  }
+
+  #blockOf({ group, block }: RedoRecord): number {
+    return group * this.#target.blocksPerGroup + block
+  }
+
+  /** Loads blocks concurrently, and neighbours with one request: a single block costs a node several times as much. */
+  async #load(blocks: readonly number[]): Promise<void> {
+    const all = new Set(blocks)
+    const loads = [...all]
+      .filter((block) => !all.has(block - 1))
+      .map((first) => {
+        let count = 1
+        while (all.has(first + count)) count++
+        return this.#target.loadForDeltas?.(blockNumber(first), count)
+      })
+    await Promise.all(loads)
+  }
+
+  async #applyInOrder(records: readonly RedoRecord[]): Promise<void> {
+    const { blockBytes } = this.#target
     for (const record of records) {
       if (record.kind === RecordKind.CONTROL) continue
-      const block = record.group * blocksPerGroup + record.block
+      const block = this.#blockOf(record)
       if (record.kind === RecordKind.TRIM) {
         this.#trim(block, trimCount(record.payload))
         continue
@@ -70,13 +99,12 @@ export class LogReplay {
     // Blocks that were written before they were trimmed are not in the list of changed ones.
     for (const { first, count } of this.#trims) await this.#target.write([{ trim: blockNumber(first), count }])
     this.#trims = []
-    const perTransaction = Math.max(1, Math.floor(TRANSACTION_BYTES / this.#target.blockBytes))
     const changes = [...this.#changed]
       .sort(([a], [b]) => a - b)
       .map(([block, bytes]) => ({ block: blockNumber(block), bytes }))
-    for (let i = 0; i < changes.length; i += perTransaction) {
-      const transaction = changes.slice(i, i + perTransaction)
-      await Promise.all(transaction.map(({ block }) => this.#target.loadForDeltas?.(block, 1)))
+    for (let i = 0; i < changes.length; i += this.#batchBlocks) {
+      const transaction = changes.slice(i, i + this.#batchBlocks)
+      await this.#load(transaction.map(({ block }) => block))
       await this.#target.write(transaction)
     }
     this.#changed.clear()

@@ -7,6 +7,7 @@ import { openNew, put, trim, writeDurably } from '../../../test/support/storage/
 import { type LocalClient, LocalFleet, SMALL } from '../../../test/support/storage/local-fleet.ts'
 import { assertRestored } from '../../../test/support/storage/restored-volume.ts'
 import { blockNumber, lsn, type VolumeId, volumeName } from '../../protocol/lsn.ts'
+import { MessageType } from '../../protocol/message.ts'
 import { DEFAULT_NODE_OPTIONS } from '../../storage/context/node-options.ts'
 import { newRecoveryKey } from '../repository/recovery-key.ts'
 import { Repository, type SealedObject } from '../repository/repository.ts'
@@ -214,7 +215,7 @@ describe('the archive of a volume', () => {
     )
   })
 
-  it('restores small changes as deltas, also of more blocks than its writer caches', async () => {
+  it('restores small changes as deltas, also of more blocks than its writer caches, and reads neighbours together', async () => {
     const geometry = { blockBytes: 8192, blocksPerGroup: 4096 }
     using fleet = await LocalFleet.start({ node: DEFAULT_NODE_OPTIONS })
     const client = fleet.client()
@@ -237,7 +238,10 @@ describe('the archive of a volume', () => {
 
     const id = volumes.newId()
     const origin = { location: 'memory', region: 'one', key: KEY }
+    const readsBefore = fleet.delivered[MessageType.READ] ?? 0
     await restoreArchive(volumes, { id }, archiving.archive, undefined, origin, () => true)
+    const reads = (fleet.delivered[MessageType.READ] ?? 0) - readsBefore
+    assert.ok(reads < blocks.length / 4, `${reads} read requests`)
     const restored = await volumes.open(id)
     // LSNs count the bytes of the log.
     const excess = (restored.vdl - writer.vdl) / (blocks.length * geometry.blockBytes)
