@@ -34,7 +34,8 @@ runScenario(
   `endurance of ${engine}`,
   {
     topology: () => smallDiskCluster(engine),
-    workloads: { availability, halfLoad: halfLoad({ runMs, faultEveryMs, rows: positive('rows') }) },
+    // They finish in this order, so the load has ended before the restore.
+    workloads: { halfLoad: halfLoad({ runMs, faultEveryMs, rows: positive('rows') }), availability },
     faults: Array.from({ length: Math.round(runMs / faultEveryMs) }, (_, i) => kinds[i % kinds.length]!),
   },
   { fault, workload, otherArguments: Object.entries(options).map(([name, value]) => `--${name}=${value}`) },

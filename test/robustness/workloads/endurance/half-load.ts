@@ -69,7 +69,7 @@ export const halfLoad =
     let url: URL
     let rate = 0
     let lastFaultMs: number | undefined
-    /** False during faults, and during the final restore, which needs space and memory of its own. */
+    /** False during faults. */
     let isSampling = false
 
     function run(action: string, { options, ...load }: Partial<Load>): Promise<string> {
@@ -149,6 +149,8 @@ export const halfLoad =
         await inject()
       },
       async finish() {
+        // The restored cluster needs the rest of the disk.
+        stopped.abort()
         assert.notEqual(samples.length, 0, 'sysbench has not completed a slice')
         const freeBytesMin = DISK_BYTES - Math.max(...series('diskMib')) * MIB
         assert(freeBytesMin > DEFAULT_NODE_OPTIONS.scarceBytes, 'disk use was limited only by a scarcity of space')
