@@ -78,4 +78,6 @@ export const FAILED_SEEDS: Readonly<Record<string, readonly number[]>> = {
   'a former member returns to a branch that was detached meanwhile': [3500002919],
   // Check: the fault limits looked at good copies only, so they allowed damage to the same block of all three.
   'layers are damaged while membership changes have left no good full copy': [2566031150],
+  // The writer announced the VDL to the former member only, so the new one refused readers.
+  'the only copy of an idle group moves': [2534580486],
 }

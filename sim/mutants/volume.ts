@@ -16,6 +16,7 @@ const past = of('records/volume-record.ts', 'test/integration/storage/retention.
 const retention = of('records/volume-retention.ts', 'src/volume/records/volume-retention.test.ts')
 const group = of('writing/replica-group.ts', 'src/volume/writing/replica-group.test.ts')
 const replication = of('writing/replication.ts', 'src/volume/writing/replication.test.ts')
+const idleGroups = of('writing/replication.ts', 'test/integration/storage/copies.test.ts')
 const open = of('writing/volume-opening.ts', 'test/integration/storage/suspect-copies.test.ts')
 const membership = of('fleet/membership.ts', 'test/integration/storage/membership.test.ts')
 const changes = of('fleet/membership.ts', 'test/integration/storage/membership-fencing.test.ts')
@@ -213,6 +214,12 @@ export const VOLUME_MUTANTS: readonly Mutant[] = [
     find: `this.#waiting = undefined
       return this.#refresh()`,
     replace: 'return this.#refresh().finally(() => (this.#waiting = undefined))',
+  }),
+  idleGroups({
+    name: 'membership of an idle group never read',
+    rule: 'The writer announces the VDL to the present members, also if all former ones have left.',
+    find: 'if (this.groups.size > 1 && nowMs',
+    replace: 'if (this.groups.size > 2 && nowMs',
   }),
   writer({
     name: 'sync resolved too early',

@@ -42,6 +42,8 @@ const CORRECTION_MS = 100
 const READ_RETRY_MS = 50
 /** When a group makes no progress for this long, its members may have left and their nodes may be gone. */
 const STALLED_MS = 1000
+/** The membership of one group is read this often, in turn. */
+const REFRESH_MS = 2000
 /**
  * `tick` sends records that no `sync` waits for when no frame was sent for this long. In a bulk load, a `sync` sends a
  * frame every 10 to 20 ms anyway, and additional frames would only wake the nodes more often.
@@ -77,6 +79,8 @@ export class Replication {
   #frameBytes = 0
   #probeAtMs = 0
   #releasedAtMs = 0
+  #refreshedAtMs: number
+  #unrefreshed: Iterator<ReplicaGroup, undefined> | undefined
   /** When the last frame was sent, and the VDL in its header. */
   #sentAtMs = Number.NEGATIVE_INFINITY
   #sentVdl: Lsn = ZERO_LSN
@@ -95,6 +99,7 @@ export class Replication {
     this.#durability = durability
     this.#options = options
     this.#listener = listener
+    this.#refreshedAtMs = dependencies.client.clock.now()
   }
 
   /** @param last the last record of the group */
@@ -397,6 +402,7 @@ export class Replication {
     }
     if (nowMs - this.#probeAtMs < PROBE_MS) return
     this.#probeAtMs = nowMs
+    if (this.groups.size > 1 && nowMs - this.#refreshedAtMs >= REFRESH_MS) this.#refreshNextGroup(nowMs)
     for (const group of this.#watched) {
       const point = this.#durability.groupPoint(group.group)
       // While records are not durable, all members are probed: they may know a newer membership.
@@ -408,6 +414,15 @@ export class Replication {
       }
       if (this.groups.size > FEW_GROUPS_MAX && !isPending && this.#isSettled(group)) this.#watched.delete(group)
     }
+  }
+
+  /** No member refuses a frame of a group that is not written. If they have all left, the new ones would get no announcements. */
+  #refreshNextGroup(nowMs: number): void {
+    this.#refreshedAtMs = nowMs
+    this.#unrefreshed ??= this.groups.values()
+    const { value: group } = this.#unrefreshed.next()
+    if (group === undefined) this.#unrefreshed = undefined
+    else this.refreshMembership(group).catch(() => {})
   }
 
   /** Whether a group only waits for members that are disconnected. They are probed when they are back. */

@@ -11,7 +11,7 @@ import { readGroup } from '../../../src/volume/records/registry-cells.ts'
 import type { VolumeWriter } from '../../../src/volume/writing/writer.ts'
 import { fullNodes, hasCode, openNew, put, valueIn, writeDurably } from '../../support/storage/blocks.ts'
 import { BLOCKS, NO_SCRUB, readOn, segmentOn, spoilBlock } from '../../support/storage/damaged-copies.ts'
-import { isolated, LocalFleet } from '../../support/storage/local-fleet.ts'
+import { isolated, LocalFleet, SMALL } from '../../support/storage/local-fleet.ts'
 
 /** Thirty blocks in layers: block n is filled with n + 1. */
 async function withLayers(fleet: LocalFleet, client = fleet.client()) {
@@ -98,6 +98,23 @@ describe('one copy', () => {
     assert.equal(await valueIn(next, 1), 7)
     await writeDurably(next, put(1, 8))
     assert.equal(await valueIn(next, 1), 8)
+  })
+
+  it('stays readable after it has moved, while only other groups are written', async () => {
+    using fleet = await LocalFleet.start({ zones: ['a'], nodesPerZone: 3, copies: 1 })
+    const { volumes, membership } = fleet.client()
+    const writer = await openNew(fleet, fleet.client())
+    const idle = SMALL.blocksPerGroup
+    await writeDurably(writer, put(1, 1), put(idle, 7))
+    await fleet.announced()
+    const [second = assert.fail()] = await membership.findGroups(({ group }) => group === 1)
+    const moved = await membership.replace(second, new Map([[second.config.members[0]!.node, undefined]]))
+    assert.notDeepEqual(fullNodes(writer), [moved.members[0]!.node])
+    await writeDurably(writer, put(1, 2))
+    await fleet.pass(10_000)
+    const view = await volumes.view(writer.volume.volume)
+    assert.deepEqual([await valueIn(view, 1), await valueIn(view, idle)], [2, 7])
+    await view.close()
   })
 
   it('reports a damaged block as an error, and serves all others', async () => {
