@@ -4,10 +4,13 @@ import fc from '../../../test/support/harness/properties.ts'
 import {
   budgetBytesOf,
   bytesToKeep,
+  dailyGrowth,
   findStartMs,
   fittingHistories,
   neededBytesOf,
   planShortening,
+  type WrittenLog,
+  withTrimmed,
 } from './history-budget.ts'
 
 const MIB = 2 ** 20
@@ -105,4 +108,17 @@ it('the smallest histories fit, as many as there is room for', () => {
         assert.ok(neededBytes > left && neededBytes >= Math.max(...needs))
     }),
   )
+})
+
+it('the daily growth counts a trimmed peak for a day, with a bounded number of periods', () => {
+  const MINUTE_MS = 60_000
+  const quiet = (minute: number) => ({ bytes: 0, ms: MINUTE_MS, untilMs: minute * MINUTE_MS })
+  let trimmed: readonly WrittenLog[] = [{ ...quiet(1), bytes: 1000 }]
+  const growth = new Map<number, number>()
+  for (let minute = 2; minute <= 3000; minute++) {
+    growth.set(minute, dailyGrowth(quiet(minute), trimmed))
+    trimmed = withTrimmed(trimmed, quiet(minute))
+    assert.ok(trimmed.length <= 25)
+  }
+  assert.deepEqual([growth.get(720), growth.get(1440), growth.get(1510)], [2000, 1000, 0])
 })

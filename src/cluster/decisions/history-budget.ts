@@ -93,6 +93,30 @@ export function planShortening<H extends HistoryHolder>(all: readonly H[], level
 
 // -------------------------------------------------------------- the forecast
 
+/** The log that was written in a period. */
+export interface WrittenLog {
+  readonly bytes: number
+  readonly ms: number
+  readonly untilMs: number
+}
+
+const HOUR_MS = 3_600_000
+
+/** Appends trimmed log. Periods are joined up to an hour, so that a day has few of them. */
+export function withTrimmed(periods: readonly WrittenLog[], next: WrittenLog): readonly WrittenLog[] {
+  const recent = periods.filter(({ untilMs }) => untilMs > next.untilMs - DAY_MS)
+  const last = recent.at(-1)
+  if (last === undefined || last.ms >= HOUR_MS) return [...recent, next]
+  return recent.with(-1, { bytes: last.bytes + next.bytes, ms: last.ms + next.ms, untilMs: next.untilMs })
+}
+
+/** Extrapolates from the last day. A small budget keeps only minutes, so the trimmed log counts too. */
+export function dailyGrowth(kept: WrittenLog, trimmed: readonly WrittenLog[]): number {
+  const periods = [kept, ...trimmed.filter(({ untilMs }) => untilMs > kept.untilMs - DAY_MS)]
+  const sum = (field: 'bytes' | 'ms'): number => periods.reduce((total, each) => total + each[field], 0)
+  return Math.round((sum('bytes') * DAY_MS) / sum('ms'))
+}
+
 export interface HistoryDemand {
   readonly growthBytesPerDay: number
   /** How long history is kept without a budget. */

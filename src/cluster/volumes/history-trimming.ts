@@ -12,12 +12,15 @@ import { volumesOf } from '../cluster-kinds.ts'
 import {
   budgetBytesOf,
   bytesToKeep,
+  dailyGrowth,
   findStartMs,
   fittingHistories,
   type HistoryFigures,
   neededBytesOf,
   planShortening,
   WORTHWHILE_BYTES,
+  type WrittenLog,
+  withTrimmed,
 } from '../decisions/history-budget.ts'
 import { rangeBefore, type StoredRange, storedUntilMs } from '../decisions/stored-history.ts'
 import { logBytesSince } from './backtrack-window.ts'
@@ -102,6 +105,8 @@ interface Audit {
 /** The state of one cluster. Times are of the monotonic clock. */
 interface Tracked {
   measured?: Measurement
+  /** What the budget has removed of the last day, with times of the wall clock. */
+  trimmed: readonly WrittenLog[]
   listing?: Promise<Listing> | undefined
   /** The last listing, without its objects, which take much memory. */
   listed?: Omit<Listing, 'verify'>
@@ -177,7 +182,7 @@ export class HistoryTrimming {
   }
 
   #track({ resourceId }: ClusterRecord): Tracked {
-    return this.#tracked.getOrInsert(resourceId, { listAtMs: 0 })
+    return this.#tracked.getOrInsert(resourceId, { listAtMs: 0, trimmed: [] })
   }
 
   #budgetBytes(cluster: ClusterRecord, diskBytes: number): number | null {
@@ -190,6 +195,11 @@ export class HistoryTrimming {
 
   #bytesSince(cluster: ClusterRecord, timeMs: number): Promise<number> {
     return logBytesSince(this.#dependencies.volumes, cluster, timeMs)
+  }
+
+  async #writtenBetween(cluster: ClusterRecord, fromMs: number, untilMs: number): Promise<WrittenLog> {
+    const [all, later] = await Promise.all([this.#bytesSince(cluster, fromMs), this.#bytesSince(cluster, untilMs)])
+    return { bytes: Math.max(0, all - later), ms: untilMs - fromMs, untilMs }
   }
 
   /** Leaves out clusters whose storage does not respond, which `status` reports elsewhere. */
@@ -223,7 +233,9 @@ export class HistoryTrimming {
     if (isCurrent) return last
     const bytes = await this.#bytesSince(cluster, startMs)
     const recentBytes = spanMs < DAY_MS ? bytes : await this.#bytesSince(cluster, nowMs - DAY_MS)
-    const growthBytesPerDay = hasGrowth ? Math.round((recentBytes * DAY_MS) / spanMs) : null
+    const growthBytesPerDay = hasGrowth
+      ? dailyGrowth({ bytes: recentBytes, ms: spanMs, untilMs: nowMs }, tracked.trimmed)
+      : null
     tracked.measured = { bytes, growthBytesPerDay, atMs, vdl, pastSinceMs }
     return tracked.measured
   }
@@ -332,13 +344,17 @@ export class HistoryTrimming {
     if (untilMs === fromMs) return `the backup store lacks the changes after ${new Date(fromMs).toISOString()}`
     const startMs = await findStartMs((ms) => this.#bytesSince(cluster, ms), keptBytes, fromMs, untilMs)
     const audit = await auditBefore(listing, startMs)
+    const removed = await this.#writtenBetween(cluster, Math.min(startMs, Math.max(fromMs, nowMs - DAY_MS)), startMs)
     const now = this.#dependencies.store.clusterById(cluster.resourceId)
     const isUnchanged =
       now !== undefined &&
       now.settings.historyBudget === cluster.settings.historyBudget &&
       windowMsOf(now) === windowMsOf(cluster) &&
       this.#factsOf(now) === audit.facts
-    if (isUnchanged) await this.#trim(cluster, startMs, audit)
+    if (!isUnchanged) return undefined
+    const tracked = this.#track(cluster)
+    tracked.trimmed = withTrimmed(tracked.trimmed, removed)
+    await this.#trim(cluster, startMs, audit)
     return undefined
   }
 

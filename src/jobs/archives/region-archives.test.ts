@@ -507,6 +507,20 @@ describe('a history budget', () => {
     assert.deepEqual((await trim()).offered, NONE)
   })
 
+  it('does not hide the trimmed writes from the daily growth', async (t) => {
+    await using home = await TestHome.create()
+    const { newManager, trim } = await prepare(t, home)
+    await home.pass(60)
+    const manager = newManager()
+    const growth = () => Number([...manager.figures.values()][0]?.growthBytesPerDay)
+    assert.deepEqual((await trim(undefined, manager)).kept, NONE)
+    const before = growth()
+    await home.pass(11)
+    await manager.run()
+    await manager.settled()
+    assert.ok(growth() > before / 2 && growth() <= before, `${before}, then ${growth()}`)
+  })
+
   it('trims nothing while the store is away or refuses reads, which is not damage', async (t) => {
     await using home = await TestHome.create()
     const { trim } = await prepare(t, home)
