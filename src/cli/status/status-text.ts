@@ -4,7 +4,7 @@ import { waitText } from '../../cluster/reconcile/cluster-waits.ts'
 import type { NamesStatus } from '../../gateway/published-names.ts'
 import { FIRST_MACHINE } from '../../host/peers/machine.ts'
 import { describeEtcd } from '../../region/cross-region/etcd-status.ts'
-import type { RegionStatus, StorageNodeFigures } from '../../region/status/region-status.ts'
+import type { ClusterStatus, RegionStatus, StorageNodeFigures } from '../../region/status/region-status.ts'
 import { sizeText } from '../../system/text/size-text.ts'
 import { COMMAND } from '../output/command-name.ts'
 import { formatTable } from '../output/table.ts'
@@ -41,14 +41,25 @@ export const hostChangesText = (changes: readonly string[]): string =>
   ['changes to this host, undone when the region stops:', ...changes.map((each) => `  ${each}`)].join('\n')
 
 type BackupFacts = {
-  readonly [K in 'backupStore' | 'hasBackups' | 'snapshotsProblem' | 'rootKeyFile']: RegionStatus[K]
+  readonly [K in 'backupStore' | 'hasBackups' | 'snapshotsProblem' | 'rootKeyFile' | 'clusters']: RegionStatus[K]
+}
+
+function backupWarnings({ name, backup }: ClusterStatus): string[] {
+  const { problem, damaged, verificationProblem } = backup ?? {}
+  const corruption = problem
+    ? `is corrupt, and is being repaired: ${problem}`
+    : damaged && `was found corrupt at ${damaged}; the store may be unable to restore earlier times`
+  return [corruption, verificationProblem && `has failed its verification: ${verificationProblem}`].flatMap((text) =>
+    text ? `the backup of ${name} ${text}` : [],
+  )
 }
 
 /** Says whether and where clusters are backed up, and which key to keep. */
-export function backupText({ backupStore, hasBackups, snapshotsProblem, rootKeyFile }: BackupFacts): string {
+export function backupText({ backupStore, hasBackups, snapshotsProblem, rootKeyFile, clusters }: BackupFacts): string {
   if (backupStore == null) return 'there are no automated backups: set BOREALIS_BACKUP_STORE (docs/operate/backups.md)'
   if (hasBackups === false) return 'there are no automated backups, as the databases are not in volumes'
-  const state = snapshotsProblem
+  const hasProblem = snapshotsProblem || clusters.some((cluster) => backupWarnings(cluster).length > 0)
+  const state = hasProblem
     ? `warning: backups to ${backupStore} have a problem`
     : `all changes are backed up to ${backupStore}`
   return `${state}; keep a copy of the root key${rootKeyFile ? `, ${rootKeyFile},` : ''} outside the region: ${COMMAND} region restore needs it`
@@ -205,7 +216,7 @@ export function statusText({
   if (hostChanges.length > 0) tables.push(hostChangesText(hostChanges))
   if (durabilityProblem !== null) tables.push(durabilityProblem)
   if (storage?.advice != null) tables.push(storage.advice)
-  tables.push(backupText({ backupStore, hasBackups, snapshotsProblem, rootKeyFile }), ...missingSettings)
+  tables.push(backupText({ backupStore, hasBackups, snapshotsProblem, rootKeyFile, clusters }), ...missingSettings)
   if (backupStore !== null && snapshotsWarning !== null) tables.push(snapshotsWarning)
   // The list of several hosts has their problems.
   for (const { problem } of machines.length === 0 ? backupStoreChecks : [])
@@ -220,9 +231,7 @@ export function statusText({
     if (cluster.secondary !== undefined) tables.push(secondaryText(cluster.name, cluster.secondary))
     if (cluster.pause != null) tables.push(pauseText(cluster.name, cluster.pause))
     if (keyProblem !== null) tables.push(`${cluster.name} cannot be decrypted: ${keyProblem}`)
-    const { verificationProblem } = cluster.backup ?? {}
-    if (verificationProblem !== undefined)
-      tables.push(`the backup of ${cluster.name} has failed its verification: ${verificationProblem}`)
+    tables.push(...backupWarnings(cluster))
     const left = remainingText(cluster, nowMs)
     if (left === 'expired') tables.push(`${cluster.name} has expired, but is protected from deletion`)
     else if (left !== null) tables.push(`${cluster.name} will be deleted in ${left}`)

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import type { ArchiveRecord } from '../snapshots/archive-records.ts'
-import { restorableUntilMs, withChainState } from './restorable-time.ts'
+import { reliableSince, restorableUntilMs, withChainState } from './restorable-time.ts'
 
 const point = (timeMs: number) => ({ id: `p${timeMs}`, lsn: timeMs, timeMs })
 const EMPTY = { point: null, base: null, wantedBase: null, earliestMs: null, latestMs: null } as ArchiveRecord
@@ -21,6 +21,16 @@ describe('the restorable time', () => {
     const begun = { point: point(10), wantedBase: point(10) }
     const stored = { base: point(10), wantedBase: null, earliestMs: 10 }
     assert.deepEqual(timesAfter(begun, { latestMs: 20 }, stored), [null, null, 20])
+  })
+
+  it('begins with the archive of a former volume, or where corruption was found within the retention period', () => {
+    const archive = (times: Partial<ArchiveRecord>) =>
+      ({ ...EMPTY, cluster: { settings: { backupRetentionDays: 1 } }, ...times }) as ArchiveRecord
+    const present = archive({ earliestMs: 50 })
+    assert.deepEqual(reliableSince([archive({}), archive({ earliestMs: 10 }), present], 100), { sinceMs: 10 })
+    const damaged = [archive({ earliestMs: 10, damagedMs: 30 }), present]
+    assert.deepEqual(reliableSince(damaged, 100), { sinceMs: 30, damagedMs: 30 })
+    assert.deepEqual(reliableSince(damaged, 31 + 86_400_000), { sinceMs: 10 })
   })
 
   it('advances while a further base backup is uploaded', () =>

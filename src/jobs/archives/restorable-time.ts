@@ -15,6 +15,23 @@ export function restorableUntilMs(record: ArchiveRecord): number | null {
 }
 
 /**
+ * Returns the start of what the archives of a cluster's volumes can be relied on for.
+ * @returns `damagedMs` if corruption has cost times that would not have expired yet
+ */
+export function reliableSince(
+  records: readonly ArchiveRecord[],
+  nowMs: number,
+): { readonly sinceMs: number; readonly damagedMs?: number } {
+  const sinceMs = Math.min(...records.flatMap(({ earliestMs }) => earliestMs ?? []))
+  const damagedMs = Math.max(
+    ...records.flatMap(({ damagedMs, cluster }) =>
+      damagedMs !== undefined && damagedMs > nowMs - cluster.settings.backupRetentionDays * DAY_MS ? damagedMs : [],
+    ),
+  )
+  return Number.isFinite(damagedMs) ? { sinceMs: Math.max(sinceMs, damagedMs), damagedMs } : { sinceMs }
+}
+
+/**
  * Returns the times that the store must have without a gap. They begin after all gaps and damage that were reported, and after what
  * may have expired.
  * @returns undefined while there is no chain, or its base is not stored yet

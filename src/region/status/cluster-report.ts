@@ -13,10 +13,11 @@ import type { RegionControl } from '../../control/region-control.ts'
 import { engineNamed } from '../../engine/engines.ts'
 import type { Hosts } from '../../host/hosts.ts'
 import type { ObservedInstance } from '../../host/interface/observed-instance.ts'
+import { reliableSince } from '../../jobs/archives/restorable-time.ts'
 import { archiveRecord } from '../../jobs/snapshots/archive-records.ts'
 import type { BackupStores } from '../../jobs/snapshots/backup-stores.ts'
 import { verificationRecord } from '../../jobs/verification/verification-records.ts'
-import { volumeName } from '../../protocol/lsn.ts'
+import { type VolumeId, volumeName } from '../../protocol/lsn.ts'
 import type { ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import {
   clusterVersionOf,
@@ -127,17 +128,22 @@ function detachmentOf({ detachment }: ClusterRecord): Pick<ClusterStatus, 'detac
   return stopped.length === 0 ? {} : { detachment: { state: 'done', stopped } }
 }
 
-function backupOf(region: ReportSources, { volume, resourceId }: ClusterRecord): ClusterStatus['backup'] {
-  const archive = archiveRecord(region.store.database, volume, region.backups.current)
+function backupOf(region: ReportSources, cluster: ClusterRecord): ClusterStatus['backup'] {
+  const { volume, resourceId, formerVolumes = [] } = cluster
+  const archiveOf = (id: VolumeId) => archiveRecord(region.store.database, id, region.backups.current)
+  const archive = archiveOf(volume)
   if (archive === undefined || archive.earliestMs === null || archive.latestMs === null) return null
-  const { earliestMs, latestMs, verifiedMs, problem = null } = archive
+  const { latestMs, verifiedMs, problem = null } = archive
+  const former = formerVolumes.flatMap((each) => archiveOf(each.volume) ?? [])
+  const { sinceMs, damagedMs } = reliableSince([...former, archive], Date.now())
   const verificationProblem = verificationRecord(region.store.database, resourceId)?.problem
   const time = (ms: number): string => new Date(ms).toISOString()
   return {
-    earliest: time(earliestMs),
+    earliest: time(Math.min(sinceMs, latestMs)),
     latest: time(latestMs),
     verified: verifiedMs === null ? null : time(verifiedMs),
     problem,
+    ...(damagedMs !== undefined && { damaged: time(damagedMs) }),
     ...(verificationProblem && { verificationProblem }),
   }
 }

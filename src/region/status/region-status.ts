@@ -63,13 +63,15 @@ export interface ClusterStatus {
   readonly proxy: boolean
   /** The cluster's continuous backup, with times in ISO 8601; null while there is none. */
   readonly backup: {
-    /** The times that can be restored from the backup store. */
+    /** The times that can be restored from the backup store, except for gaps that events have reported. */
     readonly earliest: string
     readonly latest: string
     /** The last time whose data was compared with the volume; null before the first comparison. */
     readonly verified: string | null
     /** The problem that the comparison found; null if there was none. */
     readonly problem: string | null
+    /** When corruption was last found; missing if that was before the retention period. */
+    readonly damaged?: string
     /** Why the last `borealis backup verify` has failed; missing if it has passed, or there was none. */
     readonly verificationProblem?: string
   } | null
