@@ -105,7 +105,7 @@ interface Audit {
 /** The state of one cluster. Times are of the monotonic clock. */
 interface Tracked {
   measured?: Measurement
-  /** What the budget has removed of the last day, with times of the wall clock. */
+  /** The log of the last day that the budget has removed, with times of the wall clock. */
   trimmed: readonly WrittenLog[]
   listing?: Promise<Listing> | undefined
   /** The last listing, without its objects, which take much memory. */
