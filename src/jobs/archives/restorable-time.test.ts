@@ -25,12 +25,19 @@ describe('the restorable time', () => {
 
   it('begins with the archive of a former volume, or where corruption was found within the retention period', () => {
     const archive = (times: Partial<ArchiveRecord>) =>
-      ({ ...EMPTY, cluster: { settings: { backupRetentionDays: 1 } }, ...times }) as ArchiveRecord
+      ({
+        ...EMPTY,
+        state: { is: 'active' },
+        cluster: { settings: { backupRetentionDays: 1 } },
+        ...times,
+      }) as ArchiveRecord
     const present = archive({ earliestMs: 50 })
     assert.deepEqual(reliableSince([archive({}), archive({ earliestMs: 10 }), present], 100), { sinceMs: 10 })
     const damaged = [archive({ earliestMs: 10, damagedMs: 30 }), present]
     assert.deepEqual(reliableSince(damaged, 100), { sinceMs: 30, damagedMs: 30 })
     assert.deepEqual(reliableSince(damaged, 31 + 86_400_000), { sinceMs: 10 })
+    const ended = archive({ earliestMs: 10, damagedMs: 90, state: { is: 'ended', atMs: 49, isDeleted: false } })
+    assert.deepEqual(reliableSince([ended, present], 100), { sinceMs: 49, damagedMs: 90 })
   })
 
   it('advances while a further base backup is uploaded', () =>

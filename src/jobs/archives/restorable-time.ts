@@ -22,13 +22,15 @@ export function reliableSince(
   records: readonly ArchiveRecord[],
   nowMs: number,
 ): { readonly sinceMs: number; readonly damagedMs?: number } {
-  const sinceMs = Math.min(...records.flatMap(({ earliestMs }) => earliestMs ?? []))
-  const damagedMs = Math.max(
-    ...records.flatMap(({ damagedMs, cluster }) =>
-      damagedMs !== undefined && damagedMs > nowMs - cluster.settings.backupRetentionDays * DAY_MS ? damagedMs : [],
-    ),
-  )
-  return Number.isFinite(damagedMs) ? { sinceMs: Math.max(sinceMs, damagedMs), damagedMs } : { sinceMs }
+  const earliestMs = Math.min(...records.flatMap((each) => each.earliestMs ?? []))
+  const losses = records.flatMap(({ damagedMs, state, cluster }) => {
+    if (damagedMs === undefined) return []
+    // An archive that has ended costs only its own times.
+    const untilMs = state.is === 'ended' ? Math.min(damagedMs, state.atMs) : damagedMs
+    return untilMs > nowMs - cluster.settings.backupRetentionDays * DAY_MS ? { untilMs, damagedMs } : []
+  })
+  const sinceMs = Math.max(earliestMs, ...losses.map(({ untilMs }) => untilMs))
+  return losses.length === 0 ? { sinceMs } : { sinceMs, damagedMs: Math.max(...losses.map((each) => each.damagedMs)) }
 }
 
 /**
