@@ -80,4 +80,6 @@ export const FAILED_SEEDS: Readonly<Record<string, readonly number[]>> = {
   'layers are damaged while membership changes have left no good full copy': [2566031150],
   // The writer announced the VDL to the former member only, so the new one refused readers.
   'the only copy of an idle group moves': [2534580486],
+  // It waited for the layers of its empty successor, although it had copied the parent's blocks meanwhile.
+  'the only copy of a branch moves twice during its detach': [677488123],
 }

@@ -258,7 +258,7 @@ export class NodeCalls {
           // It has joined during the branch's detach, or missed it: other members have the blocks that it lacks, or the parent.
           if (segment.kind === 'tail') segment.markDetached()
           else if (segment.peers().length === 0) this.#work.requestMaterialise(segment)
-          else this.#repairs.rebuild(segment)
+          else this.#repairs.rebuildForInherited(segment)
         }
       }
       return { value: segment.report() }

@@ -30,6 +30,8 @@ export class Repairs {
   readonly #copies = new Map<Segment, LayerCopy>()
   /** Segments that copy layers only because log is missing: their own layers are as good as before. */
   readonly #lackingLog = new Set<Segment>()
+  /** Segments that copy layers only for the blocks that their branch inherited. They may still get them from the parent. */
+  readonly #lackingInherited = new Set<Segment>()
   readonly #columns = new Map<Segment, ColumnRepair>()
 
   constructor(node: NodeContext, table: SegmentTable, work: BackgroundWork, appends: Appends) {
@@ -58,10 +60,15 @@ export class Repairs {
     this.#gossip.get(segment)?.end()
     this.#gossip.delete(segment)
     this.#awake.delete(segment)
+    this.#endCopy(segment)
+    this.#endColumns(segment)
+  }
+
+  #endCopy(segment: Segment): void {
     this.#copies.get(segment)?.end()
     this.#copies.delete(segment)
     this.#lackingLog.delete(segment)
-    this.#endColumns(segment)
+    this.#lackingInherited.delete(segment)
   }
 
   /** Starts a round of gossip soon: a caller needs proof that the segment is complete. */
@@ -96,11 +103,27 @@ export class Repairs {
   /** Copies the blocks of a full segment from a peer whose layers reach `atLeast`. */
   rebuild(segment: Segment, atLeast = ZERO_LSN): void {
     this.#lackingLog.delete(segment)
+    this.#lackingInherited.delete(segment)
     if (this.#copies.has(segment)) return
     this.#node.count('rebuilds')
     this.#endColumns(segment)
     segment.beginRebuild()
     this.#copies.set(segment, new LayerCopy(segment, this.#node, this.#work, atLeast))
+  }
+
+  /** Copies the blocks of a segment that has missed the detach of its branch. */
+  rebuildForInherited(segment: Segment): void {
+    const isIntact = !this.#copies.has(segment) || this.#lackingLog.has(segment) || this.#lackingInherited.has(segment)
+    this.rebuild(segment)
+    if (isIntact) this.#lackingInherited.add(segment)
+  }
+
+  /** The segment has detached itself meanwhile. Its only peer may be a new member, which waits for this segment. */
+  #endRebuildForInherited(segment: Segment): void {
+    if (segment.below !== null || segment.state !== 'rebuilding') return
+    this.#endCopy(segment)
+    segment.markHealed()
+    this.#work.schedule(segment)
   }
 
   #rebuildForLog(segment: Segment): void {
@@ -113,8 +136,7 @@ export class Repairs {
   /** A peer that was away had the log. Peers with layers may be damaged, and wait for this segment to be complete. */
   #endRebuildForLog(segment: Segment): void {
     if (segment.state === 'suspect' || !this.#lackingLog.delete(segment)) return
-    this.#copies.get(segment)?.end()
-    this.#copies.delete(segment)
+    this.#endCopy(segment)
     // A suspect segment has already been healed by the same proof.
     if (segment.state === 'rebuilding') segment.markHealed()
     this.#work.schedule(segment)
@@ -164,8 +186,10 @@ export class Repairs {
       if (copy.state !== 'done') continue
       this.#copies.delete(segment)
       this.#lackingLog.delete(segment)
+      this.#lackingInherited.delete(segment)
       this.#work.schedule(segment)
     }
+    for (const segment of this.#lackingInherited) this.#endRebuildForInherited(segment)
     for (const [segment, repair] of this.#columns) {
       repair.tick()
       if (repair.state !== 'done') continue
