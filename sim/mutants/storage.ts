@@ -322,9 +322,9 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
   wantOfLog({
     name: 'necessary copy of layers cancelled',
     rule: 'A rebuild that does not only lack log ends with new layers.',
-    find: `    this.#lackingLog.delete(segment)
-    if (this.#copies.has(segment)) return`,
-    replace: '    if (this.#copies.has(segment)) return',
+    find: `atLeast = ZERO_LSN): void {
+    this.#lackingLog.delete(segment)`,
+    replace: 'atLeast = ZERO_LSN): void {',
   }),
   ended({
     name: 'answer accepted after a copy was cancelled',

@@ -3,8 +3,10 @@ import assert from 'node:assert/strict'
 import { describe, it } from 'node:test'
 import { beginChangeTo } from '../../../src/protocol/group.ts'
 import { groupIndex } from '../../../src/protocol/lsn.ts'
+import { copyAllInherited } from '../../../src/volume/fleet/inherited-data.ts'
 import { findDurableLsn } from '../../../src/volume/reading/volume-view.ts'
-import { changeGroup, readGroup } from '../../../src/volume/records/registry-cells.ts'
+import { changeGroup, changeVolume, readGroup } from '../../../src/volume/records/registry-cells.ts'
+import { detachParent } from '../../../src/volume/records/volume-changes.ts'
 import { hasCode, openNew, put, valueIn, writeDurably } from '../../support/storage/blocks.ts'
 import { segmentOn } from '../../support/storage/damaged-copies.ts'
 import { isolated, LocalFleet } from '../../support/storage/local-fleet.ts'
@@ -92,4 +94,27 @@ describe('former members that return to a group', () => {
     await membership.complete(place)
     for (const { state, below } of returning) assert.deepEqual([state, below], ['active', null])
   })
+})
+
+it('the only copy of a branch can move although it has joined during the detach', async () => {
+  using fleet = await LocalFleet.start({ zones: ['a'], copies: 1 })
+  const client = fleet.client()
+  const { volumes, membership, dependencies } = client
+  const parent = await openNew(fleet, client)
+  const place = { placement: parent.volume.volume, group: groupIndex(0) }
+  await writeDurably(parent, put(1, 1))
+  const branch = await volumes.open(await volumes.branch(place.placement, parent.vdl))
+  await writeDurably(branch, put(2, 2))
+  await fleet.announced()
+  const { node } = (await readGroup(fleet.registry, place.placement, place.group)).record.members[0]!
+  const { record } = await changeVolume(fleet.registry, branch.volume.volume, detachParent)
+  await membership.begin(place, new Map([[node, undefined]]))
+  await fleet.pass(1000)
+  assert.equal(segmentOn(fleet.node(node), branch).state, 'rebuilding')
+
+  await copyAllInherited(dependencies, record)
+  await membership.complete(place)
+  await writeDurably(branch, put(3, 3))
+  const next = await fleet.client().volumes.open(branch.volume.volume)
+  assert.deepEqual([await valueIn(next, 1), await valueIn(next, 2), await valueIn(next, 3)], [1, 2, 3])
 })
