@@ -63,11 +63,10 @@ describe('charts of metrics', () => {
     assert.deepEqual(shape(0, 1_000_002), [998_560, 1_000_005, 5, 289])
   })
 
-  it('tell a gap from a zero, and omit a former cluster of the same name', () => {
+  it('tell a gap from a zero', () => {
     const periods = periodsOf({ fromMs: 0, toMs: 4 * MINUTE })
     const points = new Map([0, 1, 3].map((minute) => [minute * MINUTE, minute === 1 ? 0 : 7]))
     assert.deepEqual(valuesIn(periods, points), [7, 0, null, 7])
-    assert.deepEqual(valuesIn(periods, points, 1.5 * MINUTE), [null, 0, null, 7])
   })
 
   it('find when an alarm has fired, also before and after the known changes', () => {

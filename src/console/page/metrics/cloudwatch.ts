@@ -15,8 +15,8 @@ import {
 
 export const isoTime = (ms: number): string => new Date(ms).toISOString()
 
-/** Returns the values of each line of each chart. @see valuesIn */
-export async function readCharts(charts: readonly Chart[], periods: Periods, sinceMs?: number): Promise<Values[][]> {
+/** Returns the values of each line of each chart. */
+export async function readCharts(charts: readonly Chart[], periods: Periods): Promise<Values[][]> {
   const idOf = (chart: number, line: number): string => `chart${chart}_${line}`
   const MetricDataQueries = charts.flatMap(({ lines, statistic: Stat }, chart) =>
     lines.map(({ namespace: Namespace, name: MetricName, dimensions }, line) => {
@@ -32,7 +32,7 @@ export async function readCharts(charts: readonly Chart[], periods: Periods, sin
     const values = node?.list('Values') ?? []
     const times = node?.list('Timestamps') ?? []
     const points = times.map(({ content }, index) => [Date.parse(content), Number(values[index]?.content)] as const)
-    return valuesIn(periods, new Map(points), sinceMs)
+    return valuesIn(periods, new Map(points))
   }
   return charts.map(({ lines }, chart) => lines.map((_, line) => valuesOf(idOf(chart, line))))
 }

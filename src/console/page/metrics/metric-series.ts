@@ -43,9 +43,9 @@ export function periodsOf({ fromMs: wantedMs, toMs: endMs }: TimeRange): Periods
   return { fromMs, toMs, periodMs, startsMs }
 }
 
-/** @param points by the start of their period @param sinceMs earlier periods belong to a former cluster of the same name */
-export const valuesIn = ({ startsMs, periodMs }: Periods, points: ReadonlyMap<number, number>, sinceMs = 0): Values =>
-  startsMs.map((startMs) => (startMs + periodMs > sinceMs ? (points.get(startMs) ?? null) : null))
+/** @param points by the start of their period */
+export const valuesIn = ({ startsMs }: Periods, points: ReadonlyMap<number, number>): Values =>
+  startsMs.map((startMs) => points.get(startMs) ?? null)
 
 export interface StateChange {
   readonly atMs: number

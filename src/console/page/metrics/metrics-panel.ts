@@ -34,7 +34,6 @@ const stateBadge = (state: string): View => badge(state, TONES[state] ?? 'quiet'
 export interface MetricsPanelProps {
   readonly charts: readonly Chart[]
   readonly source: EventSource
-  readonly createdMs?: number | undefined
   /** Whether a metric belongs to the cluster, so that its alarms are shown. */
   readonly owns: (metric: Metric) => boolean
   /** Returns further controls for a time range. */
@@ -86,14 +85,14 @@ function markTable(events: readonly RdsEvent[], alarms: readonly Alarm[], { from
 const missing = (what: string, error: unknown): View =>
   error !== undefined && notice('busy', `${what} cannot be read, so marks may be missing: ${messageOf(error)}`)
 
-export function MetricsPanel({ charts, source, createdMs, owns, tools }: MetricsPanelProps): View {
+export function MetricsPanel({ charts, source, owns, tools }: MetricsPanelProps): View {
   const { fixed, minutes, range } = chosenRange(useObservable(route).query, KEPT_LENGTHS, '60')
   const key = JSON.stringify([source.name, source.instances.map(({ name }) => name), fixed ?? minutes])
   const loaded = useLoaded(
     key + JSON.stringify(charts),
     async () => {
       const periods = periodsOf(range())
-      return { periods, values: await readCharts(charts, periods, createdMs) }
+      return { periods, values: await readCharts(charts, periods) }
     },
     POLL_MS,
   )

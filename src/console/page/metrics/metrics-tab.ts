@@ -44,7 +44,6 @@ export const MetricsTab = ({ cluster }: TabProps): View =>
   h(MetricsPanel, {
     charts: chartsOf(cluster),
     source: cluster,
-    createdMs: cluster.createdMs,
     owns: ({ dimensions }) =>
       dimensions.DBClusterIdentifier === cluster.name ||
       cluster.instances.some(({ name }) => name === dimensions.DBInstanceIdentifier),
