@@ -39,6 +39,8 @@ const DIALECTS = {
     running: "SELECT count(*) FROM pg_stat_activity WHERE state = 'active' AND query = :text",
     sessions: "SELECT count(*) FROM pg_stat_activity WHERE usename = 'clerk'",
     numbers: (count: number) => `(SELECT generate_series(1, ${count}) AS n) AS numbers`,
+    createLogger:
+      "CREATE FUNCTION logged(n int) RETURNS int LANGUAGE sql AS 'INSERT INTO calls VALUES (n) RETURNING n'",
     missingTable: 'ERROR: relation "nowhere" does not exist; Position: 15; SQLState: 42P01',
     change: ["SET application_name = 'changed'", 'CREATE TEMPORARY TABLE items (x int)', 'BEGIN'],
     state: "SELECT current_setting('application_name'), current_database(), (SELECT count(name) FROM items)",
@@ -51,6 +53,8 @@ const DIALECTS = {
     sessions: "SELECT count(*) FROM information_schema.processlist WHERE user = 'clerk'",
     numbers: (count: number) =>
       `(WITH RECURSIVE r (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r WHERE n < ${count}) SELECT n FROM r) AS numbers`,
+    createLogger:
+      'CREATE FUNCTION logged(n int) RETURNS int DETERMINISTIC BEGIN INSERT INTO calls VALUES (n); RETURN n; END',
     missingTable: "Table 'shop.nowhere' doesn't exist; Error code: 1146; SQLState: 42S02",
     change: [
       "SET @v = 1, NAMES latin1, time_zone = '+02:00'",
@@ -308,6 +312,11 @@ describe('the Data API', () => {
         assert.equal((await post(numbers, { maxRows: 3 })).truncated, false)
         const large = await post(`SELECT repeat('x', 100000) FROM ${dialect.numbers(20)}`, { maxRows: 100 })
         assert.deepEqual([large.truncated, large.records.length], [true, 10])
+        await post('CREATE TABLE calls (n int)', {})
+        await post(dialect.createLogger, {})
+        assert.equal((await post(`SELECT logged(n) FROM ${dialect.numbers(50)}`, { maxRows: 2 })).truncated, true)
+        assert.deepEqual((await post('SELECT count(*) FROM calls', {})).records, [[{ longValue: 50 }]])
+        assert.partialDeepStrictEqual(await post('SELECT n FROM calls', { maxRows: 1 }), { truncated: true })
       })
 
       it('cancels a statement for its caller only', async () => {

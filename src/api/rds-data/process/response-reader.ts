@@ -28,6 +28,9 @@ function checkTypes(columns: readonly Column[]): void {
   throw unsupportedResult(`The result contains the unsupported data type ${shown}.`)
 }
 
+/** Such a statement must run to its end: `SELECT archive(id) FROM orders` would otherwise commit a part of its work. */
+const mayCallFunction = (sql: string): boolean => sql.includes('(')
+
 export class ResponseReader implements ResultReader<string> {
   readonly rowsMax: number | undefined
   readonly needsTables: boolean
@@ -35,6 +38,7 @@ export class ResponseReader implements ResultReader<string> {
   readonly #input: CallInput
   readonly #memory: ResultMemory
   readonly #isFormatted: boolean
+  readonly #keptRowsMax: number | undefined
   /** `truncated`: further rows are left out. `discarding`: nobody waits for the response. */
   #state: 'reading' | 'truncated' | 'discarding' = 'reading'
   #rows = 0
@@ -46,8 +50,9 @@ export class ResponseReader implements ResultReader<string> {
     this.#input = input
     this.#memory = memory
     this.#isFormatted = input.formatRecordsAs === 'JSON'
+    this.#keptRowsMax = maxRows
     // One more shows whether rows were left out.
-    this.rowsMax = maxRows === undefined ? undefined : maxRows + 1
+    this.rowsMax = maxRows === undefined || mayCallFunction(input.sql) ? undefined : maxRows + 1
     this.needsTables = input.includeResultMetadata === true && !this.#isFormatted
     this.wantsText = valuesAsText
   }
@@ -57,10 +62,10 @@ export class ResponseReader implements ResultReader<string> {
     this.#rows++
     this.#bytes += bytes
     const isTooLarge = this.#bytes > (this.#isFormatted ? JSON_RESULT_BYTES_MAX : RESULT_BYTES_MAX)
-    if (this.rowsMax === undefined) {
+    if (this.#keptRowsMax === undefined) {
       if (isTooLarge)
         throw this.#isFormatted ? jsonTooLarge() : unsupportedResult('The result exceeds the size limit 1 MB.')
-    } else if (isTooLarge || this.#rows === this.rowsMax) {
+    } else if (isTooLarge || this.#rows > this.#keptRowsMax) {
       this.#state = 'truncated'
       return false
     }
@@ -94,7 +99,7 @@ export class ResponseReader implements ResultReader<string> {
   #rowMembers(columns: readonly Column[], rows: StatementResult['rows']): string[] {
     checkTypes(columns)
     const { resultSetOptions: options = {} } = this.#input
-    const members = this.rowsMax === undefined ? [] : [`"truncated":${this.#state === 'truncated'}`]
+    const members = this.#keptRowsMax === undefined ? [] : [`"truncated":${this.#state === 'truncated'}`]
     if (this.needsTables) members.push(`"columnMetadata":${JSON.stringify(columns.map(({ metadata }) => metadata))}`)
     if (!this.#isFormatted) return [...members, `"records":${recordsJson(columns, rows, options)}`]
     const formatted = formattedJson(columns, rows, options, JSON_RESULT_BYTES_MAX)

@@ -30,10 +30,6 @@ interface ExecuteOutput {
 
 export const RETRY_MS = 500
 const RESUME_MS_MAX = 120_000
-/** The Data API's limit for `maxRows`. */
-const API_ROWS_MAX = 100_000
-/** Matches a parenthesis in the select list or a CTE. */
-const CALLS_FUNCTION = /^(?:select|with)\b(?:(?!\bfrom\b)[^(])*\(/i
 
 export const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms))
 
@@ -70,17 +66,10 @@ function resultOf(sql: string, output: ExecuteOutput): SqlResult {
   }
 }
 
-const firstRows = (result: SqlResult, count: number): SqlResult =>
-  'rows' in result && result.rows.length > count
-    ? { ...result, rows: result.rows.slice(0, count), isTruncated: true }
-    : result
-
 export async function execute(target: SqlTarget, sql: string, options: ExecuteOptions): Promise<SqlResult> {
-  const { atMs, values, transactionId, statementId } = options
-  // The engine stops a query at the limit, and `SELECT archive(id) FROM orders` would commit a part of its work.
-  const maxRows = CALLS_FUNCTION.test(sql) ? API_ROWS_MAX : options.maxRows
+  const { maxRows, atMs, values, transactionId, statementId } = options
   const borealis = { statementId, maxRows, valuesAsText: true, asOf: atMs === undefined ? undefined : atMs / 1000 }
   const parameters = values && Object.entries(values).map(([name, stringValue]) => ({ name, value: { stringValue } }))
   const input = { ...target, sql, parameters, transactionId, includeResultMetadata: true, borealis }
-  return firstRows(resultOf(sql, await callDataApi('/Execute', input)), options.maxRows)
+  return resultOf(sql, await callDataApi('/Execute', input))
 }

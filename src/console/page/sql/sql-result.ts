@@ -31,7 +31,7 @@ function outcomeView({ result, tookMs }: Outcome, atMs: number | undefined): Vie
         ${button('Download JSON', () => download(fileName(result, 'json'), jsonOf(result)), small)}
       </div>
     </div>
-    ${isTruncated && notice('busy', 'There are more rows, which downloads also lack. A result ends at the chosen number of rows, or at 1 MiB. A query can stop early, without calling its functions for the remaining rows.')}
+    ${isTruncated && notice('busy', 'There are more rows, which downloads also lack. A result ends at the chosen number of rows, or at 1 MiB.')}
     ${escapedCells > 0 && notice('quiet', `CSV adds an apostrophe to ${countText(escapedCells, 'cell')} that a spreadsheet could take for a formula. JSON has the exact values.`)}
     <div class="rows" aria-live="off">${table({
       label: 'Result',
