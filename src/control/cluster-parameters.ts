@@ -1,5 +1,6 @@
 /** Changes the parameters of a single cluster. A default group, or one that other clusters use, is copied first. */
 import { checkParallelQuery } from '../cluster/parameters/parallel-query.ts'
+import { deliverConfiguration } from '../cluster/reconcile/configuration-delivery.ts'
 import { ownerOf } from '../records/accounts/owner.ts'
 import type { ClusterRecord } from '../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../records/clusters/control-store.ts'
@@ -20,6 +21,9 @@ import {
   setParameters,
 } from '../records/resources/parameter-groups.ts'
 import type { RegionControl } from './region-control.ts'
+
+/** PostgreSQL tests some values with trial starts, which take seconds on a busy host. */
+const CONFIRMATION_MS_MAX = 60_000
 
 export interface ParameterChange {
   /** Checked values. */
@@ -82,7 +86,7 @@ function storeValues(
 }
 
 /**
- * Changes the records in one transaction. The caller sends the parameters to the instances.
+ * Changes the records in one transaction. Call `deliverParameters` afterwards.
  * @returns a function that takes the change back, if an engine rejects it
  * @throws ControlPlaneError
  */
@@ -121,5 +125,17 @@ export function changeParameters(control: RegionControl, before: ClusterRecord, 
   return () => {
     const cluster = store.clusterById(before.resourceId)
     if (cluster?.settings.parameterGroup === changed) store.transaction(() => undo(cluster))
+  }
+}
+
+/** @returns whether all available instances have confirmed their parameters in time */
+export async function deliverParameters(control: RegionControl, cluster: string): Promise<boolean> {
+  const signal = AbortSignal.timeout(CONFIRMATION_MS_MAX)
+  try {
+    await deliverConfiguration({ ...control.loopDependencies, loops: control.loops }, [cluster], signal)
+    return true
+  } catch (error) {
+    if (error !== signal.reason) throw error
+    return false
   }
 }

@@ -3,6 +3,7 @@ import { pausesJobsAtStart } from '../cluster/parameters/job-parameters.ts'
 import type { ClusterRecord } from '../records/clusters/cluster-records.ts'
 import { refuse } from '../records/control-plane-error.ts'
 import { machinesWithoutGroupRoutes } from '../records/machines/machine-records.ts'
+import { deliverParameters } from './cluster-parameters.ts'
 import type { RegionControl } from './region-control.ts'
 
 /** A manager of an earlier release would start paused jobs, and show the history of a masked clone. */
@@ -16,7 +17,7 @@ export function requireCloneSupport({ database }: RegionControl): void {
     )
 }
 
-/** Resolves when the running instances have the new parameters. @returns the instances that also need a reboot */
+/** Resolves when the running instances have confirmed the new parameters. @returns the instances that also need a reboot */
 export async function setJobsPaused(
   control: RegionControl,
   cluster: ClusterRecord,
@@ -30,7 +31,8 @@ export async function setJobsPaused(
     store.putCluster(isPaused ? { ...record, hasPausedJobs: true } : record)
     if (isPaused !== (cluster.hasPausedJobs === true)) control.needReboot('cluster', affected())
   })
-  await control.reconfigureInstances(cluster.name)
+  if (!(await deliverParameters(control, cluster.name)))
+    refuse('ClusterState', `the change is stored, but an instance of ${cluster.name} has not confirmed it: retry`)
   return cluster.wanted === 'running'
     ? affected().flatMap(({ name, pendingReboot }) => (pendingReboot.includes('cluster') ? name : []))
     : []

@@ -9,8 +9,7 @@ import { isServerless } from '../../cluster/decisions/pause.ts'
 import type { FamilyParameters } from '../../cluster/parameters/engine-parameters.ts'
 import { isFormula } from '../../cluster/parameters/parameter-formula.ts'
 import { groupParameterName, refusalsText } from '../../cluster/parameters/parameter-refusals.ts'
-import { deliverConfiguration } from '../../cluster/reconcile/configuration-delivery.ts'
-import { changeParameters } from '../../control/cluster-parameters.ts'
+import { changeParameters, deliverParameters } from '../../control/cluster-parameters.ts'
 import type { RegionControl } from '../../control/region-control.ts'
 import { engineNamed } from '../../engine/engines.ts'
 import type {
@@ -26,8 +25,6 @@ import { type ParameterValue, parameterValues } from '../../records/resources/pa
 import { UserError } from '../../system/user-error.ts'
 import type { ParameterEffect, ParameterRequest, ParameterResult } from '../messages/parameter-messages.ts'
 
-/** PostgreSQL tests some values with trial starts, which take seconds on a busy host. */
-const CONFIRMATION_MS_MAX = 60_000
 /** The longest useful values are lists, such as `sql_mode`, of a few hundred characters. */
 const VALUE_CHARS_MAX = 4096
 
@@ -56,18 +53,6 @@ function needsReboot(
     const [old, now] = [before.get(name), after.find((each) => each.name === name)]
     return applyType === 'static' && (old?.value ?? defaultValue) !== (now?.value ?? defaultValue)
   })
-}
-
-/** @returns whether all available instances have confirmed their configuration in time */
-async function deliver(control: RegionControl, cluster: string): Promise<boolean> {
-  const signal = AbortSignal.timeout(CONFIRMATION_MS_MAX)
-  try {
-    await deliverConfiguration({ ...control.loopDependencies, loops: control.loops }, [cluster], signal)
-    return true
-  } catch (error) {
-    if (error !== signal.reason) throw error
-    return false
-  }
 }
 
 /** MySQL reports a value that has failed until its next start, so the name alone does not tell. Instances evaluate formulas. */
@@ -133,12 +118,12 @@ export async function setParameters(
     reset,
     needsReboot: needsReboot(changed, earlier, values),
   })
-  const isConfirmed = await deliver(control, before.name)
+  const isConfirmed = await deliverParameters(control, before.name)
   const cluster = current()
   const refusal = refusalOf(control, cluster, values)
   if (refusal !== undefined) {
     undo()
-    await deliver(control, cluster.name)
+    await deliverParameters(control, cluster.name)
     throw new UserError(`${refusal}: ${cluster.name} keeps its parameters`)
   }
   const group = cluster.settings.parameterGroup
