@@ -1,6 +1,7 @@
 /** The commands on the blue/green deployments of one account. */
 import { randomInt } from 'node:crypto'
 import type { AccessChanges } from '../../cluster/access/access-changes.ts'
+import { pausesJobsAtStart } from '../../cluster/parameters/job-parameters.ts'
 import { engineNamed } from '../../engine/engines.ts'
 import { type DeploymentDescription, statusOf } from '../../jobs/blue-green/deployment-description.ts'
 import { withDeletion, withSwitchover } from '../../jobs/blue-green/deployment-plan.ts'
@@ -97,6 +98,9 @@ export class DeploymentCommands {
     const isRenaming = store.instancesOf(name).some((each) => (each.pending.newName ?? each.renamingTo) !== undefined)
     if (isRenaming || pending.engineVersion !== undefined || pending.port !== undefined)
       unfit('has a pending change of its version, its port or the name of an instance: apply or withdraw it')
+    const keepsJobsRunning = store.instancesOf(name).some((each) => pausesJobsAtStart(store, cluster, each))
+    if (keepsJobsRunning && !cluster.hasPausedJobs)
+      unfit(`has scheduled jobs that would run on both sides: run borealis cluster modify ${name} --pause-jobs first`)
     if (isGlobalMember(cluster))
       refuse('DeploymentSource', `DB cluster ${name} is replicated across regions: detach it first.`)
     const problem = region.access.problem(resourceId)

@@ -16,7 +16,7 @@ CREATE TABLE users (email text);
 CREATE INDEX ON users (util.fold_twice(email));
 SELECT cron.schedule('@reboot', $$INSERT INTO users VALUES ('job')$$);`
 
-it('a clone with PostgreSQL 15 pauses its earlier pg_cron, as does a swap, and is masked with the search path of its database', async () => {
+it('a clone with PostgreSQL 15 pauses its earlier pg_cron, as do swaps and deployments, and is masked with the search path of its database', async () => {
   await using home = await RegionHome.make(['--no-demo', '--copies', '1', '--memory-mib', '256'])
   const sql = async (cluster: string, statement: string) =>
     (await home.succeeds('psql', cluster, '-XAtq', '-v', 'ON_ERROR_STOP=1', '-c', statement)).trim()
@@ -33,8 +33,17 @@ it('a clone with PostgreSQL 15 pauses its earlier pg_cron, as does a swap, and i
   await home.succeeds('instance', 'reboot', 'dev-1')
   await until('the job has run', async () => (await sql('dev', 'TABLE users')).includes('job'), 60_000)
 
+  assert.match((await home.borealis('blue-green', 'create', 'prod')).output, /jobs that would run on both sides/)
+
   await home.succeeds('cluster', 'clone', 'prod', 'restored')
   await home.succeeds('cluster', 'swap', 'prod', 'restored')
   assert.match(await home.succeeds('cluster', 'swap', 'prod', 'restored', '--back'), /jobs are paused in prod/)
   assert.doesNotMatch(await sql('prod', 'SHOW shared_preload_libraries'), /pg_cron/)
+
+  await sql('prod', 'DROP TABLE users')
+  await home.succeeds('blue-green', 'create', 'prod')
+  await sql('prod', "SET session_replication_role = replica; UPDATE cron.job SET jobname = 'later'")
+  await home.succeeds('blue-green', 'switchover', 'prod')
+  assert.doesNotMatch(await sql('prod', 'SHOW shared_preload_libraries'), /pg_cron/)
+  assert.equal(await sql('prod', 'SELECT jobname FROM cron.job'), 'later')
 })
