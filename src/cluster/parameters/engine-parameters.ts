@@ -40,11 +40,12 @@ export class EngineParameters {
     this.#home = home
   }
 
-  /** The engine is queried once for each family, and again when the user has replaced its server. @throws EngineError */
-  definitions(family: string): Promise<ParameterDefinitions> {
+  /** The engine is queried once for each family, and again when it has another server. @throws EngineError */
+  async definitions(family: string): Promise<ParameterDefinitions> {
     const found = findFamily(family)
+    const build = await found?.engine.parameters.describedBuild?.(this.#home, found.version.name)
     const isMissing = found?.engine.versions.installProblem?.(found.version.name) !== undefined
-    const key = `${family} ${found?.version.addedMs} ${isMissing}`
+    const key = `${family} ${build} ${found?.version.addedMs} ${isMissing}`
     const known = this.#definitions.get(key)
     if (known !== undefined) return known
     const loading = this.#load(family, isMissing)

@@ -222,6 +222,8 @@ export interface ForwardingSettings {
 export interface ParameterRules {
   /** All parameters of a version. Installs the engine if necessary. @throws EngineError */
   definitions(home: string, version: string): Promise<ParameterDefinitions>
+  /** Names the installed build that `definitions` describes, if a version's family has several. */
+  describedBuild?(home: string, version: string): Promise<string | undefined>
   /** The parameters of a version without asking the engine (`parameter-lists.ts`); undefined: they are not listed. */
   listed(version: string): Promise<ParameterDefinitions | undefined>
   /** Lets the engine's program check the values. @returns the first value that it does not accept @throws EngineError */

@@ -124,6 +124,7 @@ export const POSTGRES: EngineKind = {
   databases: { defaultName: 'postgres', nameCharsMax: 63, reservedNames: ['template0', 'template1', 'rdsadmin'] },
 
   parameters: {
+    describedBuild: async (home, version) => (await findInstalled(home, version))?.name,
     async definitions(home, version) {
       const [{ engineParameters }, { parameterDefinitions }, { allowedPreloadLibraries }] = await Promise.all([
         import('./parameters/parameter-catalog.ts'),
