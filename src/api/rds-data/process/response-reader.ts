@@ -52,7 +52,7 @@ export class ResponseReader implements ResultReader<string> {
     this.#isFormatted = input.formatRecordsAs === 'JSON'
     this.#keptRowsMax = maxRows
     // One more shows whether rows were left out.
-    this.rowsMax = maxRows === undefined || mayCallFunction(input.sql) ? undefined : maxRows + 1
+    this.rowsMax = maxRows === undefined || mayCallFunction(input.sql ?? '') ? undefined : maxRows + 1
     this.needsTables = input.includeResultMetadata === true && !this.#isFormatted
     this.wantsText = valuesAsText
   }
