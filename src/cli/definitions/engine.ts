@@ -34,6 +34,14 @@ export const definition = {
       page,
     },
     list: { summary: 'list the versions that clusters can have', examples: ['engine list'], page },
+    prepare: {
+      summary: 'download the default engines, etcd and DuckDB for hosts without internet access',
+      details: 'It needs no region. The directory serves hosts with the same CPU architecture.',
+      arguments: [{ name: 'DIRECTORY', text: 'a new or empty directory', keepsCase: true, completes: 'path' }],
+      options: { also: { value: 'ENGINE:VERSION', text: 'include this version too', isRepeatable: true } },
+      examples: ['engine prepare /srv/engines'],
+      page: 'operate/host.md#hosts-without-internet-access',
+    },
     remove: {
       summary: 'remove a version that no cluster or backup needs',
       details: 'Only files in the home are deleted.',

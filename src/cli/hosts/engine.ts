@@ -161,4 +161,7 @@ async function remove(home: Home, { positionals: [name, wanted] }: Input['remove
   printOtherHosts(home)
 }
 
-export const subcommands = { add, list, remove }
+const prepare = async (_: Home, input: Input['prepare']): Promise<void> =>
+  (await import('./engine-prepare.ts')).prepare(input)
+
+export const subcommands = { add, list, prepare, remove }

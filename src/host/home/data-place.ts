@@ -23,14 +23,25 @@ export interface DataPlace {
 const withoutMounts = async (): Promise<MountingCommand> =>
   process.getuid?.() !== 0 && (await canCreateOwnNamespaces()) ? inOwnNamespaces : (command) => command
 
-/** The home exists, and may be new. @throws UserError when there are volumes, but file systems cannot be mounted */
+/** `BOREALIS_VOLUMES` @throws UserError */
+function areVolumesRequired(): boolean {
+  const value = process.env.BOREALIS_VOLUMES
+  if (value && value !== 'required')
+    throw new UserError(`BOREALIS_VOLUMES=${value}: it must be required, or not be set`)
+  return Boolean(value)
+}
+
+/** The home exists, and may be new. @throws UserError when it has or requires volumes, but file systems cannot be mounted */
 export async function findDataPlace(home: Home): Promise<DataPlace> {
   const { databases, control } = home
+  const isRequired = areVolumesRequired()
+  if (existsSync(databases) && isRequired)
+    throw new UserError(`BOREALIS_VOLUMES is required, but ${home.root} keeps its databases in ordinary directories`)
   if (existsSync(databases)) return { mounting: await withoutMounts(), databases, notice: null }
   try {
     return { mounting: await mountingCommand(home), databases: undefined, notice: null }
   } catch (error) {
-    if (!(error instanceof UserError) || existsSync(control) || existsSync(home.peers)) throw error
+    if (!(error instanceof UserError) || isRequired || existsSync(control) || existsSync(home.peers)) throw error
     mkdirSync(databases, { mode: 0o711 })
     const notice = `data is kept in ordinary directories, because file systems cannot be mounted: ${error.message}`
     return { mounting: await withoutMounts(), databases, notice }

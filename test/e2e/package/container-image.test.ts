@@ -1,7 +1,7 @@
 // e2e: release
 /**
- * Builds the `Dockerfile` with Podman, and runs the commands of the manual, with Docker Compose on Podman's API. The base image is
- * made with debootstrap, so no registry of images is needed.
+ * Builds the `Dockerfile` with Podman, and runs the commands of the manual, with Docker Compose on Podman's API. Regions run in a
+ * network without a route out, so they can only use the engines of the image.
  *
  *   node_modules/.bin/node test/e2e/package/container-image.test.ts [--base FOLDER] [--keep FOLDER [--built]]
  *
@@ -10,42 +10,25 @@
  * Needs root, Debian's debootstrap, podman, crun and catatonit, micromamba, and the registries of Debian, npm and conda-forge.
  */
 import assert from 'node:assert/strict'
-import { cpSync, existsSync, mkdtempSync, realpathSync, rmSync, symlinkSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
+import { join } from 'node:path'
 import { it } from 'node:test'
 import { parseArgs } from 'node:util'
-import { enginesFolder } from '../../../src/engine/installation/engines-folder.ts'
 import { installFromCondaForge } from '../../../src/engine/packages/conda-forge.ts'
-import { installEtcd } from '../../../src/host/etcd/etcd-program.ts'
 import { until } from '../../support/harness/waiting.ts'
 import { isComplete } from '../../support/hosts/hosts-region.ts'
-import { createDebianRoot, EXTRA_CERTIFICATES, missingProgram, run, SUITE } from './debian-root.ts'
-import { Podman } from './podman.ts'
+import { missingProgram } from '../../support/packaging/debian-root.ts'
+import { buildImage } from '../../support/packaging/image.ts'
+import { Podman } from '../../support/packaging/podman.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
-const BASE_IMAGE = `docker.io/library/node:22-${SUITE}-slim`
 const START_MS_MAX = 300_000
 const MAY_MOUNT = ['--device', '/dev/fuse', '--cap-add', 'SYS_ADMIN', '--security-opt', 'apparmor=unconfined']
 
 const { values } = parseArgs({
   options: { base: { type: 'string' }, keep: { type: 'string' }, built: { type: 'boolean', default: false } },
 })
-
-/** Imports what the base image contains: Debian, and Node in /usr/local. */
-function importBase(podman: Podman, root: string): void {
-  createDebianRoot(root, values.base)
-  const pathOf = (program: string) => realpathSync(run(['sh', '-c', `command -v ${program}`]))
-  cpSync(pathOf('node'), join(root, 'usr/local/bin/node'))
-  cpSync(dirname(dirname(pathOf('npm'))), join(root, 'usr/local/lib/node_modules/npm'), { recursive: true })
-  symlinkSync('../lib/node_modules/npm/bin/npm-cli.js', join(root, 'usr/local/bin/npm'))
-  const variables = [
-    'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
-    ...(existsSync(join(root, EXTRA_CERTIFICATES)) ? [`NODE_EXTRA_CA_CERTS=${EXTRA_CERTIFICATES}`] : []),
-  ]
-  run(['tar', '-cf', `${root}.tar`, '-C', root, '.'])
-  podman.run('podman', 'import', ...variables.map((each) => `--change=ENV ${each}`), `${root}.tar`, BASE_IMAGE)
-}
 
 /** A test of a project that uses the library, without a test runner. */
 const LIBRARY_USER = `
@@ -83,17 +66,8 @@ it('the container image', { skip: missingProgram('debootstrap', 'podman', 'micro
   const engine = cleanUp.use(await Podman.start(folder))
   const podman = (...args: string[]) => engine.run('podman', ...args)
   if (!values.built) {
-    importBase(engine, join(folder, 'base'))
-    engine.runOnline('podman', 'build', '--isolation=chroot', '--pull=never', '--tag=borealis', ROOT)
+    buildImage(engine, folder, values.base)
     await installFromCondaForge(['docker-compose=2.40.1'], join(folder, 'compose'))
-  }
-  const pathOf = (volume: string) => podman('volume', 'inspect', '--format={{.Mountpoint}}', volume)
-
-  /** Creates a home with the programs that a container has downloaded, as Podman's network reaches no registry. */
-  function createHome(volume: string): void {
-    podman('volume', 'rm', '--force', volume)
-    podman('volume', 'create', volume)
-    run(['cp', '--archive', enginesFolder(pathOf('cache')), pathOf(volume)])
   }
 
   const query = (port: number, password: string, sql: string) =>
@@ -101,7 +75,7 @@ it('the container image', { skip: missingProgram('debootstrap', 'podman', 'micro
 
   /** Starts a region twice. */
   async function keepsData(volume: string, options: readonly string[]): Promise<void> {
-    createHome(volume)
+    podman('volume', 'rm', '--force', volume)
     for (const expected of ['1', '2']) {
       const mounts = ['--publish=127.0.0.1:5432:5432', `--volume=${volume}:/var/lib/borealis`]
       const id = podman('run', '--detach', '--stop-timeout=60', ...options, ...mounts, 'borealis')
@@ -145,9 +119,8 @@ it('the container image', { skip: missingProgram('debootstrap', 'podman', 'micro
   await t.test('without /dev/fuse, a new region keeps its data in a folder', () => keepsData('plain', []))
 
   await t.test('the hosts of the Compose file form a region, which survives the loss of the first', async () => {
-    await installEtcd(pathOf('cache'))
     for (const number of [1, 2, 3]) {
-      createHome(`borealis_host-${number}`)
+      podman('volume', 'rm', '--force', `borealis_host-${number}`)
       podman('tag', 'borealis', `docker.io/library/borealis-host-${number}`)
     }
     const compose = (...args: string[]) =>

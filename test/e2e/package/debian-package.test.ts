@@ -16,7 +16,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { parseArgs } from 'node:util'
-import { createDebianRoot, EXTRA_CERTIFICATES, missingProgram, run } from './debian-root.ts'
+import { createDebianRoot, EXTRA_CERTIFICATES, missingProgram, run } from '../../support/packaging/debian-root.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
 const BOOT_MS_MAX = 900_000

@@ -2,8 +2,8 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { existsSync, mkdirSync, readlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { endWithUs } from '../../support/harness/child-processes.ts'
-import { until } from '../../support/harness/waiting.ts'
+import { endWithUs } from '../harness/child-processes.ts'
+import { until } from '../harness/waiting.ts'
 import { run } from './debian-root.ts'
 
 export class Podman implements Disposable {

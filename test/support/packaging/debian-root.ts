@@ -1,6 +1,6 @@
 /** Minimal Debian systems for the tests of packaging. */
 import { execFileSync, spawnSync } from 'node:child_process'
-import { cpSync } from 'node:fs'
+import { cpSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 export const SUITE = 'bookworm'
@@ -27,6 +27,8 @@ export function createDebianRoot(root: string, base?: string): void {
   else run(['cp', '--archive', base, root])
   // It reaches the registries as this machine does.
   cpSync('/etc/resolv.conf', join(root, 'etc/resolv.conf'), { dereference: true })
+  const dates = run(['apt-config', 'dump', 'Acquire::Check-Valid-Until', 'Acquire::Check-Date'])
+  writeFileSync(join(root, 'etc/apt/apt.conf.d/99dates'), `${dates}\n`)
   const certificates = process.env.NODE_EXTRA_CA_CERTS
   if (certificates !== undefined) cpSync(certificates, join(root, EXTRA_CERTIFICATES), { dereference: true })
 }
