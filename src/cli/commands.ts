@@ -56,6 +56,7 @@ const SECTIONS: readonly { readonly title: string; readonly commands: readonly C
     command('failure-detection', () => import('./definitions/failure-detection.ts'), () => import('./hosts/failure-detection.ts')),
     group('maintenance', () => import('./definitions/maintenance.ts'), () => import('./hosts/maintenance.ts')),
     group('region', () => import('./definitions/region.ts'), () => import('./hosts/region.ts')),
+    group('kubernetes', () => import('./definitions/kubernetes.ts'), () => import('./hosts/kubernetes.ts')),
     group('engine', () => import('./definitions/engine.ts'), () => import('./hosts/engine.ts')),
   ] },
   { title: 'Clusters and instances', commands: [

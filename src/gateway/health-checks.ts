@@ -2,7 +2,7 @@
 import type { Balancer } from './balancer.ts'
 import { listenerName } from './fixed-port.ts'
 import type { HealthSettings, ListenerReport } from './gateway-command.ts'
-import { type Health, HealthServer } from './health-server.ts'
+import { type HealthResponse, HealthServer, NOT_FOUND } from './health-server.ts'
 import { MemberProbes } from './member-probe.ts'
 import { formatSocketAddress } from './socket-address.ts'
 
@@ -42,15 +42,18 @@ export class HealthChecks {
     for (const { listen } of servers)
       this.#servers.getOrInsertComputed(
         formatSocketAddress(listen),
-        (key) => new HealthServer(listen, (port) => this.#check(key, port), this.#onChange),
+        (key) => new HealthServer(listen, (path) => this.#check(key, path), this.#onChange),
       )
   }
 
-  async #check(server: string, port: number | undefined): Promise<Health> {
+  async #check(server: string, path: string): Promise<HealthResponse> {
     const ports = this.#ports.get(server) ?? []
-    if (port !== undefined && !ports.includes(port)) return 'not-found'
-    if (this.#isCutOff) return 'cut-off'
-    return (await (port === undefined ? this.#servesAny(server, ports) : this.#serves(port))) ? 'ok' : 'unavailable'
+    const [match, digits] = /^\/ports(?:\/(\d{1,5}))?$/.exec(path) ?? []
+    const port = digits === undefined ? undefined : Number(digits)
+    if (match === undefined || (port !== undefined && !ports.includes(port))) return NOT_FOUND
+    if (this.#isCutOff) return [503, 'this host is cut off from its region']
+    const serves = await (port === undefined ? this.#servesAny(server, ports) : this.#serves(port))
+    return serves ? [200, 'ok'] : [503, 'no instance responds through this host']
   }
 
   #serves(port: number): Promise<boolean> {

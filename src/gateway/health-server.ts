@@ -6,15 +6,10 @@ import type { SocketAddress } from './socket-address.ts'
 
 const { createServer } = process.getBuiltinModule('node:http')
 
-export type Health = 'ok' | 'cut-off' | 'unavailable' | 'not-found'
+export type HealthResponse = readonly [status: number, text: string]
 
-const RESPONSES = {
-  ok: [200, 'ok'],
-  'cut-off': [503, 'this host is cut off from its region'],
-  unavailable: [503, 'no instance responds through this host'],
-  'not-found': [404, 'not found'],
-  'wrong-method': [405, 'use GET, HEAD or OPTIONS'],
-} as const
+export const NOT_FOUND: HealthResponse = [404, 'not found']
+const WRONG_METHOD: HealthResponse = [405, 'use GET, HEAD or OPTIONS']
 
 /** HAProxy sends OPTIONS by default. */
 const METHODS = ['GET', 'HEAD', 'OPTIONS']
@@ -24,14 +19,11 @@ const CONNECTION_MS_MAX = 6000
 /** The oldest connection is closed for another one, so that idle clients cannot keep load balancers out. */
 const CONNECTIONS_MAX = 1024
 
-/** @param port undefined: any of the fixed ports */
-export type CheckHealth = (port: number | undefined) => Promise<Health>
+/** @param path without the query, or a slash at its end */
+export type CheckHealth = (path: string) => Promise<HealthResponse>
 
 async function respond(check: CheckHealth, { method = '', url = '' }: IncomingMessage, to: ServerResponse) {
-  const [path, digits] = /^\/ports(?:\/(\d{1,5}))?\/?(?:\?|$)/.exec(url) ?? []
-  const port = digits === undefined ? undefined : Number(digits)
-  const result = !METHODS.includes(method) ? 'wrong-method' : path === undefined ? 'not-found' : await check(port)
-  const [status, text] = RESPONSES[result]
+  const [status, text] = METHODS.includes(method) ? await check(url.replace(/\/?(?:\?.*)?$/s, '')) : WRONG_METHOD
   to.writeHead(status, {
     'content-type': 'text/plain',
     'content-length': text.length + 1,
@@ -47,7 +39,7 @@ export class HealthServer {
   readonly #clients = new Set<Socket>()
 
   /** @param onChange is called when it starts or fails to listen */
-  constructor(address: SocketAddress, check: CheckHealth, onChange: () => void) {
+  constructor(address: SocketAddress, check: CheckHealth, onChange = (): void => {}) {
     const options = { maxHeaderSize: HEADER_BYTES_MAX, requireHostHeader: false }
     const http = createServer(options, (request, response) => void respond(check, request, response))
     // Scripts end their direction after the request.

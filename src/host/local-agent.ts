@@ -173,10 +173,12 @@ export class LocalAgent implements HostAgent {
           settings: settingHashes(),
           canRevoke: true,
           hasMaintenanceMode: true,
+          hasDnsNames: true,
           hasGroupRoutes: this.#relay.hasGroupRoutes,
           recordFormat: RECORD_FORMAT,
         }
       },
+      isCutOff: async () => this.#relay.isCutOff,
       renewEtcdTrust: async () => (await this.#etcd)?.renewTrust() ?? false,
       installCrossRegionEtcd: async ({ versions }) => (await this.#crossRegionMembers()).install(versions),
       setCrossRegionMembers: async (orders) => (await this.#crossRegionMembers()).set(orders),

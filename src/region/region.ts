@@ -37,6 +37,7 @@ import { historyFile } from '../host/history-files.ts'
 import type { Home } from '../host/home/home.ts'
 import { Hosts } from '../host/hosts.ts'
 import { Machines } from '../host/machines.ts'
+import { ipAddressOf } from '../host/peers/host-addresses.ts'
 import { readMembership } from '../host/peers/membership.ts'
 import type { RemoteAgent } from '../host/remote/remote-agent.ts'
 import { readHostStage } from '../instance/failure-detection/host-stage.ts'
@@ -343,6 +344,7 @@ export class Region {
       machines,
       past: this.past,
       hasRelays: replica !== undefined,
+      ipAddressOf: (machine) => ipAddressOf(home, machine),
       onChange: () => pools.updateProxies(),
       say,
     })

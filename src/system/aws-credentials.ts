@@ -9,6 +9,9 @@ export type AwsCredentials =
 export const NEEDS_CREDENTIALS =
   'needs credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE, or AWS_EC2_METADATA_DISABLED=false for the role of this host'
 
+/** Kubernetes sets the last two in a pod whose service account has a role. */
+const SEARCH_VARIABLES = ['AWS_PROFILE', 'AWS_WEB_IDENTITY_TOKEN_FILE', 'AWS_CONTAINER_CREDENTIALS_FULL_URI']
+
 /** Reads the variables that AWS's tools use. @returns undefined if they name no credentials */
 export function awsCredentials(env: NodeJS.ProcessEnv): AwsCredentials | undefined {
   const {
@@ -18,7 +21,7 @@ export function awsCredentials(env: NodeJS.ProcessEnv): AwsCredentials | undefin
   } = env
   if (accessKeyId && secretAccessKey) return { accessKeyId, secretAccessKey, ...(sessionToken ? { sessionToken } : {}) }
   // The search may send requests to the network, so the operator has to ask for it.
-  return env.AWS_PROFILE || env.AWS_EC2_METADATA_DISABLED === 'false' ? 'search' : undefined
+  return SEARCH_VARIABLES.some((name) => env[name]) || env.AWS_EC2_METADATA_DISABLED === 'false' ? 'search' : undefined
 }
 
 /** Options for a client of AWS's SDK. With explicit credentials, it looks for no others. */

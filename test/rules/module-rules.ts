@@ -27,6 +27,7 @@ export const MODULES: readonly string[] = [
   ...CONTROL_PLANE,
   'api',
   'console',
+  'kubernetes',
   'region',
   'cli',
   'testing',

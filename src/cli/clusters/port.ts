@@ -1,6 +1,7 @@
 /** `borealis port`: fixed ports of endpoints on all hosts. */
 import { BINDINGS } from '../../gateway/fixed-port.ts'
 import type { Home } from '../../host/home/home.ts'
+import { DEFAULT_NAME } from '../../records/proxies/proxy-records.ts'
 import { ask } from '../../region/commands/control-socket.ts'
 import type { PortEndpoint, PortStatus } from '../../region/messages/port-messages.ts'
 import { UsageError, UserError } from '../../system/user-error.ts'
@@ -20,11 +21,13 @@ const endpointText = ({ type, endpoint }: PortEndpoint): string =>
 
 /** @throws UsageError */
 function chosenEndpoint({
-  values: { reader, custom, instance },
+  values: { reader, custom, instance, proxy },
   positionals: [, cluster],
 }: Input['set']): PortEndpoint {
   if ([reader, custom !== undefined, instance !== undefined].filter(Boolean).length > 1)
     throw new UsageError('use only one of --reader, --custom and --instance')
+  if (proxy && (reader || instance !== undefined)) throw new UsageError('name the endpoint of a proxy with --custom')
+  if (proxy) return { cluster, type: 'proxy', endpoint: parseName(custom ?? DEFAULT_NAME) }
   if (custom !== undefined) return { cluster, type: 'custom', endpoint: parseName(custom) }
   if (instance !== undefined) return { cluster, type: 'instance', endpoint: parseName(instance) }
   return { cluster, type: reader ? 'reader' : 'writer', endpoint: cluster }

@@ -31,7 +31,7 @@ export const definition = {
       options: {
         address: {
           value: 'ADDRESS',
-          text: 'the IP address at which other hosts reach this one; needed the first time',
+          text: 'the DNS name or IP address at which other hosts reach this one; needed the first time',
         },
         port,
       },
@@ -42,7 +42,11 @@ export const definition = {
       summary: 'make this machine a host of a region, and start it in the background',
       arguments: [{ name: 'TOKEN', text: 'from `host invite`; `-` reads it from standard input', keepsCase: true }],
       options: {
-        address: { value: 'ADDRESS', text: 'the IP address at which other hosts reach this one', isRequired: true },
+        address: {
+          value: 'ADDRESS',
+          text: 'the DNS name or IP address at which other hosts reach this one',
+          isRequired: true,
+        },
         port,
         zone: {
           value: 'a|b|c',
@@ -50,6 +54,7 @@ export const definition = {
           defaultText: 'the zone with the fewest hosts',
           completes: ['a', 'b', 'c'],
         },
+        replace: { text: 'first remove the host with this address, whose home is lost' },
         ...start,
       },
       examples: ['host join TOKEN --address 10.0.0.2'],

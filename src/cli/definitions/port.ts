@@ -11,11 +11,12 @@ export const definition = {
       details: "The cluster's security groups apply. Setting a port again replaces all its options.",
       arguments: [
         PORT,
-        { name: 'CLUSTER', text: 'the cluster; for DSQL, its identifier', completes: { of: ['cluster'] } },
+        { name: 'CLUSTER', text: 'the cluster or proxy; for DSQL, its identifier', completes: { of: ['cluster'] } },
       ],
       options: {
         reader: { text: 'use the reader endpoint instead of the writer endpoint' },
-        custom: { value: 'ENDPOINT', text: 'use this custom endpoint' },
+        proxy: { text: 'use the DB proxy of this name' },
+        custom: { value: 'ENDPOINT', text: 'use this custom endpoint, or this endpoint of the proxy' },
         instance: { value: 'INSTANCE', text: 'use the endpoint of this instance', completes: { of: ['instance'] } },
         bind: {
           value: 'WHERE',

@@ -9,6 +9,7 @@ import { checkExternalEtcd } from '../../host/etcd/external-etcd.ts'
 import { createRegistryPointer } from '../../host/etcd/registry-place.ts'
 import { createHome, type Home } from '../../host/home/home.ts'
 import { mountingCommand } from '../../host/home/mount-check.ts'
+import { copyPreparedEngines } from '../../host/home/prepared-engines.ts'
 import { RememberedSettings, unsetDisabled } from '../../host/home/remembered-settings.ts'
 import { checkSpace } from '../../host/home/space-check.ts'
 import { createHostKey } from '../../host/peers/host-certificates.ts'
@@ -52,7 +53,7 @@ async function checkStore(): Promise<Pick<JoinRequest, 'backupStore'>> {
 async function register(
   home: Home,
   invitation: Invitation,
-  place: Pick<JoinRequest, 'address' | 'port' | 'zone' | 'isEtcdExternal' | 'backupStore' | 'etcdVersion'>,
+  place: Pick<JoinRequest, 'address' | 'port' | 'zone' | 'isEtcdExternal' | 'backupStore' | 'etcdVersion' | 'replaces'>,
 ): Promise<JoinAnswer> {
   const mountProblem = await mountingCommand(home).then(() => null, messageOf)
   const { key, publicKey } = createHostKey()
@@ -66,6 +67,7 @@ async function register(
     publicKey,
     mountProblem,
     hasPresets: true,
+    hasDnsNames: true,
     recordFormat: RECORD_FORMAT,
     nowMs: Date.now(),
     settings: settingHashes(),
@@ -80,12 +82,12 @@ async function register(
   return answer
 }
 
-export async function join(home: Home, { positionals: [token], values }: Inputs<typeof definition>['join']) {
-  checkRoutingSettings(home)
-  const invitation = parseToken(token === '-' ? await text(process.stdin) : token)
-  const place = { ...parseHostPlace(values.address, values.port), zone: parseZone(values.zone) ?? null }
-  const listen = values.listen === undefined ? undefined : parseListenAddress(values.listen)
-  const memoryMib = parseMemory(values['memory-mib'])
+/** Makes the home that of a new host, without starting it. @throws UserError */
+export async function joinRegion(
+  home: Home,
+  invitation: Invitation,
+  place: Pick<JoinRequest, 'address' | 'port' | 'zone' | 'replaces'>,
+): Promise<JoinAnswer> {
   checkEmpty(home)
   await checkPorts(place)
   const isEtcdExternal = await checkExternalEtcd('joining')
@@ -93,13 +95,28 @@ export async function join(home: Home, { positionals: [token], values }: Inputs<
   const access = await checkStore()
   createHome(home)
   checkSpace(home, [])
+  await copyPreparedEngines(home, print)
   const lock = lockHome(home)
-  const { membership, notes } = await Promise.resolve(isEtcdExternal ? undefined : installCurrentEtcd(home.root))
+  const answer = await Promise.resolve(isEtcdExternal ? undefined : installCurrentEtcd(home.root))
     .then((etcd) =>
       register(home, invitation, { ...place, ...access, isEtcdExternal, ...(etcd && { etcdVersion: etcd.version }) }),
     )
     .finally(() => lock.release())
   RememberedSettings.recall(home).save()
+  return answer
+}
+
+export async function join(home: Home, { positionals: [token], values }: Inputs<typeof definition>['join']) {
+  checkRoutingSettings(home)
+  const invitation = parseToken(token === '-' ? await text(process.stdin) : token)
+  const place = {
+    ...parseHostPlace(values.address, values.port),
+    zone: parseZone(values.zone) ?? null,
+    replaces: values.replace,
+  }
+  const listen = values.listen === undefined ? undefined : parseListenAddress(values.listen)
+  const memoryMib = parseMemory(values['memory-mib'])
+  const { membership, notes } = await joinRegion(home, invitation, place)
   if (values['no-start']) {
     for (const note of notes) print(`note: ${note}`)
     return print(`${membership.self} is registered, and joins when it starts: ${COMMAND} up`)

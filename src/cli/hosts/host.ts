@@ -16,7 +16,7 @@ type Input = Inputs<typeof definition>
 
 const SINGLE = `the region runs on a single host: ${COMMAND} host invite --address ADDRESS lets others join`
 /** The process of `borealis up` starts again when it is converted. */
-const RESTART_MS_MAX = 30_000
+const RESTART_MS_MAX = 120_000
 const POLL_MS = 50
 
 async function askAfterRestart<C extends 'invite' | 'ready'>(home: Home, command: C): Promise<Commands[C]['result']> {
@@ -33,7 +33,8 @@ async function invite(home: Home, { values: { address, port } }: Input['invite']
   const place = address === undefined ? undefined : parseHostPlace(address, port)
   const membership = readMembership(home)
   if (membership === undefined) {
-    if (place === undefined) throw new UsageError('the first invitation needs --address, the IP address of this host')
+    if (place === undefined)
+      throw new UsageError('the first invitation needs --address, the DNS name or IP address of this host')
     await ask(home, 'convert', place, tell)
     print(await askAfterRestart(home, 'invite'))
   } else {

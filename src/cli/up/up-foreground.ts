@@ -6,6 +6,7 @@ import type { NewCluster } from '../../control/new-clusters.ts'
 import { engineNamed } from '../../engine/engines.ts'
 import { reportInstallations } from '../../engine/installation/installation-reports.ts'
 import { recordUpListeners } from '../../host/clients/up-listeners.ts'
+import { configuredRelease } from '../../kubernetes/release.ts'
 import { RISKY_REGION, RISKY_REGION_WARNING } from '../../records/names/region-name.ts'
 import { apiAddress } from '../../region/api/api-address.ts'
 import { regionHandlers, regionOperator } from '../../region/commands/command-handlers.ts'
@@ -172,6 +173,9 @@ async function bringUp(
   await region.start(demo !== null)
   if (region.state !== 'running') return []
   if (notice !== null) say(notice)
+  const release = configuredRelease()
+  if (release !== undefined)
+    void (await import('../../region/kubernetes-region.ts')).runController(release, region, say)
   const problems: string[] = []
   if (demo !== null && region.store.cluster(DEMO) === undefined) {
     say(`creating cluster ${DEMO}`)

@@ -4,9 +4,11 @@ import { AgentProcess } from '../../host/agent-process.ts'
 import { checkRoutingSettings } from '../../host/clients/host-routing.ts'
 import { findDataPlace } from '../../host/home/data-place.ts'
 import { createHome, type Home } from '../../host/home/home.ts'
+import { copyPreparedEngines } from '../../host/home/prepared-engines.ts'
 import { checkSpace } from '../../host/home/space-check.ts'
 import { type Membership, readMembership } from '../../host/peers/membership.ts'
 import { reapOrphans } from '../../host/processes/orphans.ts'
+import { configuredRelease } from '../../kubernetes/release.ts'
 import { claimHome } from '../../region/home-lock.ts'
 import { checkNotHalfRestored } from '../../region/restore/restore-marker.ts'
 import { installUpgradePrograms } from '../../region/upgrade-programs.ts'
@@ -36,6 +38,10 @@ async function prepareMember(home: Home, membership: Membership): Promise<void> 
 export async function runHost(options: UpOptions): Promise<void> {
   const { home, copies, nodeSettings, memoryMib } = options
   keepRegionLog(home)
+  using probes = process.env.BOREALIS_PROBES
+    ? await (await import('./probes.ts')).Probes.open(process.env.BOREALIS_PROBES)
+    : undefined
+  configuredRelease()
   const membership = readMembership(home)
   if (membership !== undefined) await (await import('../../region/hosts/own-address.ts')).checkOwnHome(home, membership)
   checkNotHalfRestored(home)
@@ -47,6 +53,7 @@ export async function runHost(options: UpOptions): Promise<void> {
   const settings = await recallSettings(options)
   reapOrphans()
   const place = await findDataPlace(home)
+  await copyPreparedEngines(home, print)
   await installUpgradePrograms(home)
   const lock = await claimHome(home, print)
   if (membership !== undefined) await prepareMember(home, membership)
@@ -66,12 +73,17 @@ export async function runHost(options: UpOptions): Promise<void> {
   try {
     // The agent loads its program while this process loads the region.
     await agent.launched
+    void agent.ready.then(
+      () => probes?.follow(home, agent.agent),
+      () => {},
+    )
+    void signalled.then(() => probes?.stop())
     const host = { process: agent, place, settings, signalled }
     const end =
       membership === undefined
         ? await (await import('./up-foreground.ts')).runRegion(options, host)
         : await (await import('./up-member.ts')).runMember(options, host, membership)
-    if (end === 'converted') startAgain()
+    if (end !== 'stopped') startAgain()
   } finally {
     // A region that could not be opened has not touched the processes that a killed one has left running.
     await agent.leave()

@@ -9,6 +9,8 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { parseAddressAndPort } from '../../gateway/socket-address.ts'
 import { recordUpListeners } from '../../host/clients/up-listeners.ts'
 import type { Home } from '../../host/home/home.ts'
+import { hasDnsName } from '../../host/peers/host-addresses.ts'
+import type { Machine } from '../../host/peers/machine.ts'
 import { type Membership, ownMachine, readMembership } from '../../host/peers/membership.ts'
 import { serviceSocket } from '../../host/peers/peer-protocol.ts'
 import { type Command, type Handlers, OTHER_COMMANDS, serveCommands } from '../../region/commands/control-socket.ts'
@@ -16,6 +18,7 @@ import { DEMO } from '../../region/endpoints/listen-target.ts'
 import { completeConversion } from '../../region/hosts/conversion.ts'
 import { ManagerConnection, NoManager } from '../../region/hosts/manager-connection.ts'
 import { ManagerProcess } from '../../region/hosts/manager-process.ts'
+import { hasNewAddress } from '../../region/hosts/own-address.ts'
 import { completeRestore } from '../../region/hosts/restore.ts'
 import { completeReversion, decideReversion, isReverting } from '../../region/hosts/reversion.ts'
 import { within } from '../../system/time/within.ts'
@@ -23,10 +26,11 @@ import { messageOf, UserError } from '../../system/user-error.ts'
 import { print } from '../output/print.ts'
 import { connectionText } from './connection-text.ts'
 import { serveHostApi } from './host-api.ts'
-import type { OwnHost, UpOptions } from './up-options.ts'
+import type { HostEnd, OwnHost, UpOptions } from './up-options.ts'
 import { forwardFromHost } from './writer-forwarder.ts'
 
 const CHECK_MS = 250
+const ADDRESS_CHECK_MS = 5000
 /** How long the answer to `down` may take to be sent. */
 const RESPONSES_MS_MAX = 200
 
@@ -41,12 +45,14 @@ async function followMembership(home: Home, manager: ManagerProcess, stopping: A
   }
 }
 
+/** Resolves when the host must start again to listen at another IP address. */
+async function untilNewAddress(home: Home, machine: Machine): Promise<void> {
+  do await pause(ADDRESS_CHECK_MS, undefined, { ref: false })
+  while (!(await hasNewAddress(home, machine)))
+}
+
 /** Runs the host until Ctrl-C, a signal, `borealis down`, or its removal, or until it is converted to a single machine. */
-export async function runMember(
-  options: UpOptions,
-  host: OwnHost,
-  membership: Membership,
-): Promise<'stopped' | 'converted'> {
+export async function runMember(options: UpOptions, host: OwnHost, membership: Membership): Promise<HostEnd> {
   const { home, copies, listen, nodeSettings, memoryMib } = options
   host.settings.save()
   if (isReverting(home)) {
@@ -54,7 +60,7 @@ export async function runMember(
     await completeReversion(home, () => host.process.stop())
     return 'converted'
   }
-  let end: 'stopped' | 'converted' = 'stopped'
+  let end = 'stopped' as HostEnd
   const stopping = new AbortController()
   const stopped = Promise.withResolvers<null>()
   /** The log, and the `down` commands that wait. */
@@ -116,6 +122,14 @@ export async function runMember(
   const manager = new ManagerProcess(home, { databases: host.place.databases, nodeSettings, memoryMib }, print)
   await converted
   print(`${membership.self} is up`)
+  const own = ownMachine(membership)
+  if (own !== undefined && hasDnsName(own))
+    void untilNewAddress(home, own).then(() => {
+      if (stopping.signal.aborted) return
+      print(`${own.address} has another IP address: this host restarts`)
+      end = 'moved'
+      stopping.abort()
+    })
   announce().catch((error: unknown) => stopping.signal.aborted || print(messageOf(error)))
   try {
     await followMembership(home, manager, stopping.signal)
@@ -124,7 +138,7 @@ export async function runMember(
     if (stopping.signal.aborted) await managers.handOver(report, origin)
     for (const each of [api, forwarder, joins]) each?.close()
     await manager.want(false)
-    if (end !== 'stopped') decideReversion(home)
+    if (end === 'converted') decideReversion(home)
     await (isReverting(home) ? completeReversion(home, () => host.process.stop()) : host.process.stop())
     managers.close()
     stopped.resolve(null)

@@ -23,6 +23,9 @@ export interface UpOptions {
   readonly takesOverBackups?: boolean
 }
 
+/** Why a host has ended. Unless it was stopped, it starts again. `moved`: it has another IP address. */
+export type HostEnd = 'stopped' | 'converted' | 'moved'
+
 /** The parts of this host that `up-host.ts` has prepared for a region. */
 export interface OwnHost {
   readonly process: AgentProcess

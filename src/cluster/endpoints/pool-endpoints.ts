@@ -5,6 +5,7 @@ import type { EndpointNamespace } from '../../gateway/endpoint-name.ts'
 import { ownerOf } from '../../records/accounts/owner.ts'
 import type { ClusterRecord, InstanceRecord } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
+import { fixedPorts } from '../../records/clusters/fixed-port-records.ts'
 import { type ProxyEndpointRecord, type ProxyRecord, proxyHostName } from '../../records/proxies/proxy-records.ts'
 import { admissionOf } from '../../services/network/connection-rules.ts'
 import { isAvailable, type Observation } from '../decisions/availability.ts'
@@ -50,7 +51,17 @@ export const proxyHosts = (proxy: ProxyRecord, space: EndpointNamespace): string
 export function proxyEndpoints(scope: NetworkScope, proxy: ProxyRecord, space: EndpointNamespace): PublishedEndpoint[] {
   const owner = { ...ownerOf(scope, scope.store.database, proxy), zones: scope.zones }
   const port = engineNamed(proxy.engine).defaultPort
+  const records = fixedPorts(scope.store, proxy.resourceId)
+  const portsOf = ({ resourceId }: ProxyEndpointRecord) => {
+    const own = records.filter(({ target }) => target.type === 'proxy' && target.resourceId === resourceId)
+    return (
+      own.length > 0 && {
+        fixedPorts: own.map(({ port, bind, healthPort }) => ({ port, bind, healthPort, isStopped: false })),
+      }
+    )
+  }
   return proxy.endpoints.map((endpoint) => ({
+    ...portsOf(endpoint),
     dnsName: proxyHostName(proxy, endpoint, space),
     type: 'custom',
     port,

@@ -1,6 +1,8 @@
 /** Connects fixed ports with the endpoints that they lead to, and with the names by which clients reach them. */
+import { engineNamed } from '../../engine/engines.ts'
 import { LOGIN_SERVER_HOST } from '../../engine/logins/login-server-address.ts'
 import type { PublishedPort } from '../../gateway/fixed-port.ts'
+import { formatSocketAddress } from '../../gateway/socket-address.ts'
 import { type ClusterRecord, isDsql } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import { fixedPorts, targetName } from '../../records/clusters/fixed-port-records.ts'
@@ -33,10 +35,10 @@ export function withFixedPorts<E extends RegionEndpoint>(
   })
 }
 
-/** Lists the names and addresses by which clients reach the fixed ports of a cluster, each with its port. */
+/** Lists the names and addresses by which clients reach the fixed ports of a cluster or proxy, each with its port. */
 export function fixedPortHosts(
   store: ControlStore,
-  { resourceId }: ClusterRecord,
+  { resourceId }: Pick<ClusterRecord, 'resourceId'>,
   hostAddresses: readonly string[],
 ): { readonly address: string; readonly port: number }[] {
   return fixedPorts(store, resourceId).flatMap(({ port, names }) =>
@@ -44,4 +46,25 @@ export function fixedPortHosts(
       .filter((address) => address !== LOGIN_SERVER_HOST)
       .map((address) => ({ address: address.toLowerCase(), port })),
   )
+}
+
+/**
+ * Lists the `HOST:PORT` that IAM tokens may have at the fixed ports of a cluster or proxy. Clusters share hosts and load balancers, so
+ * the port keeps one of them from using a token that it has received for another. A name of its own also has the engine's usual port,
+ * as a Service of Kubernetes does.
+ */
+export function fixedPortTokenHosts(
+  store: ControlStore,
+  owner: Pick<ClusterRecord, 'resourceId' | 'engine'>,
+  hostAddresses: readonly string[],
+): string[] {
+  const { own = [], others = [] } = Object.groupBy(fixedPorts(store), ({ cluster }) =>
+    cluster === owner.resourceId ? 'own' : 'others',
+  )
+  const shared = new Set([...others.flatMap(({ names }) => names), ...hostAddresses, ...machineNames()])
+  const port = engineNamed(owner.engine).defaultPort
+  const ownNames = own
+    .flatMap(({ names }) => names)
+    .flatMap((address) => (shared.has(address) ? [] : { address, port }))
+  return [...fixedPortHosts(store, owner, hostAddresses), ...ownNames].map(formatSocketAddress)
 }

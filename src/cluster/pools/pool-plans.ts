@@ -80,7 +80,7 @@ function planProxy({ store, observation, names, hostAddresses }: PoolSources, pr
   const needsTokens = otherLogins === 'token' || proxy.auth.some(({ needsToken }) => needsToken)
   return {
     ...{ id, engine, proxy, cluster, otherLogins },
-    hosts: proxyHosts(proxy, names),
+    hosts: [...proxyHosts(proxy, names), ...fixedPortHosts(store, proxy, hostAddresses).map(({ address }) => address)],
     caIdentifier: 'default',
     tokenResource: otherLogins === 'database' ? tokenResourceOf(cluster) : needsTokens ? id : null,
     settings: {

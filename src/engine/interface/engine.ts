@@ -107,6 +107,8 @@ export interface ClientProgram {
   ): { readonly args: readonly string[]; readonly environment: Readonly<Record<string, string>> }
   /** Returns a connection URL. */
   url(options: UrlOptions): string
+  /** Returns a URL with the login for the engine's own JDBC driver. */
+  jdbcUrl(options: Required<Pick<UrlOptions, 'host' | 'port' | 'user' | 'password' | 'database'>>): string
   /** The formats of its `Dialect`'s snippets, which commands list without loading them. */
   readonly snippetFormats: readonly string[]
   /** The options by which clients verify the server's certificate. */

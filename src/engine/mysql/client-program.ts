@@ -28,6 +28,8 @@ export const MYSQL_CLIENT: ClientProgram = {
     const ssl = { ca: authorityCertificate, verifyIdentity: true }
     return `mysql://${server}?ssl=${encodeURIComponent(JSON.stringify(ssl))}`
   },
+  jdbcUrl: ({ host, port, user, password, database }) =>
+    `jdbc:mysql://${host}:${port}/${encodeURIComponent(database)}?user=${encodeURIComponent(user)}&password=${encodeURIComponent(password)}`,
   tlsOptions: (authorityFile) => `--ssl-mode=VERIFY_IDENTITY --ssl-ca=${authorityFile}`,
   optionalTls: { require_secure_transport: '0' },
   // Clients cancel queries with `KILL QUERY` in another session.

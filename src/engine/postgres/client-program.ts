@@ -46,6 +46,7 @@ export const PSQL: ClientProgram = {
     const query = parameters.length === 0 ? '' : `?${parameters.join('&')}`
     return `postgresql://${prefix}${host}:${port}/${encodeURIComponent(database)}${query}`
   },
+  jdbcUrl: (options) => `jdbc:${PSQL.url({ ...options, hasLoginInQuery: true })}`,
   tlsOptions: (authorityFile) => `sslmode=${TLS_MODE} sslrootcert=${authorityFile}`,
   optionalTls: { 'rds.force_ssl': '0' },
   isCancelRequest,

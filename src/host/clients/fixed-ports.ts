@@ -7,7 +7,7 @@ import { isSameAddress, type SocketAddress } from '../../gateway/socket-address.
 import type { Home } from '../home/home.ts'
 import type { EndpointsRequest, PortState } from '../interface/client-operations.ts'
 import { listenProblem } from '../machine/addresses.ts'
-import { ownMachine, readMembership } from '../peers/membership.ts'
+import { ownIpAddress } from '../peers/host-addresses.ts'
 
 export interface FixedPortsOptions {
   readonly home: Home
@@ -35,10 +35,9 @@ export class FixedPorts {
 
   /** @returns a function that reads the membership at most once */
   #addresses(): (port: number, bind: Binding) => SocketAddress {
-    let own: { readonly address?: string } | undefined
+    let own: { readonly address: string | undefined } | undefined
     return (port, bind) => {
-      const membership = own === undefined ? readMembership(this.#options.home) : undefined
-      own ??= (membership && ownMachine(membership)) ?? {}
+      own ??= { address: ownIpAddress(this.#options.home) }
       return { address: bindAddress(bind, own.address), port }
     }
   }

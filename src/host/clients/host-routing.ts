@@ -22,7 +22,8 @@ import {
   routingTarget,
   SOME_CLIENT,
 } from '../machine/local-routes.ts'
-import { ownMachine, readMembership } from '../peers/membership.ts'
+import { ipAddressOf, ownIpAddress } from '../peers/host-addresses.ts'
+import { readMembership } from '../peers/membership.ts'
 
 const CHECK_MS = 5000
 
@@ -39,12 +40,13 @@ export function checkRoutingSettings(home: Home): void {
   const range = configuredExternalRange()?.range
   if (range === undefined) return
   const own = hasExternalRoute(range) ? [] : Object.values(networkInterfaces()).flatMap((all = []) => all)
-  const used = [...own, ...(readMembership(home)?.machines ?? [])].find(
-    ({ address }) => !address.includes(':') && includesAddress(range, address),
+  const ofHosts = (readMembership(home)?.machines ?? []).flatMap((each) => ipAddressOf(home, each) ?? [])
+  const used = [...own.map(({ address }) => address), ...ofHosts].find(
+    (address) => !address.includes(':') && includesAddress(range, address),
   )
   if (used !== undefined)
     throw new UserError(
-      `BOREALIS_EXTERNAL_RANGE=${range} contains ${used.address}, which is in use: choose addresses that no machine has`,
+      `BOREALIS_EXTERNAL_RANGE=${range} contains ${used}, which is in use: choose addresses that no machine has`,
     )
 }
 
@@ -75,8 +77,7 @@ export class HostRouting {
 
   /** Hosts at loopback addresses are on one machine. */
   get #hasRemoteClients(): boolean {
-    const membership = readMembership(this.#home)
-    const address = membership && ownMachine(membership)?.address
+    const address = ownIpAddress(this.#home)
     return this.#range !== undefined || (address !== undefined && !isLocalClient(address))
   }
 

@@ -12,6 +12,7 @@ import { messageOf } from '../../system/user-error.ts'
 import type { Home } from '../home/home.ts'
 import type { EndpointsRequest, NetworkReport } from '../interface/client-operations.ts'
 import { externalEtcdSettings } from '../peers/etcd-access.ts'
+import { ipAddressOf } from '../peers/host-addresses.ts'
 import { FIRST_MACHINE } from '../peers/machine.ts'
 import { readMembership } from '../peers/membership.ts'
 import { externalListeners, fixedPortListeners } from './gateway-listeners.ts'
@@ -38,6 +39,7 @@ export class HostTable {
   #self: string
   #region: RegionTable | undefined
   #revision: string | null = null
+  #published: EndpointsRequest | undefined
   #fixedPorts: readonly HostNetwork[]
   /** The listeners of the external range. */
   #external: readonly HostListener[]
@@ -84,18 +86,24 @@ export class HostTable {
    */
   publish(request: EndpointsRequest, external: readonly BalancedEndpointSettings[]): void {
     const before = new Set(portsOf(this.#fixedPorts))
-    const hasPorts = request.endpoints.some(({ fixedPorts }) => fixedPorts !== undefined)
-    const machines = hasPorts
-      ? (readMembership(this.#home)?.machines ?? [{ name: this.#self, address: undefined }])
-      : []
-    this.#fixedPorts = machines.map(({ name, address }) => ({
-      name,
-      origin: 'fixed ports',
-      addresses: [],
-      listeners: fixedPortListeners(request, address),
-    }))
+    this.#published = request
+    this.#placeFixedPorts()
     this.#external = externalListeners(external)
     if (portsOf(this.#fixedPorts).some((each) => !before.has(each))) this.refresh()
+  }
+
+  /** Hosts with DNS names take their ports to their next IP addresses. */
+  #placeFixedPorts(): void {
+    const request = this.#published
+    if (request === undefined) return
+    const hasPorts = request.endpoints.some(({ fixedPorts }) => fixedPorts !== undefined)
+    const machines = hasPorts ? (readMembership(this.#home)?.machines ?? [undefined]) : []
+    this.#fixedPorts = machines.map((machine) => ({
+      name: machine?.name ?? this.#self,
+      origin: 'fixed ports',
+      addresses: [],
+      listeners: fixedPortListeners(request, machine && ipAddressOf(this.#home, machine)),
+    }))
   }
 
   #own(): HostNetwork {
@@ -139,6 +147,7 @@ export class HostTable {
     if (this.#region === undefined || this.#timer === undefined) return
     const { root } = this.#home
     try {
+      this.#placeFixedPorts()
       const table = this.#table(this.#region)
       if (!isDeepStrictEqual({ table, version: tableVersion(root) }, this.#written)) writeTable(root, table)
       this.#written = { table, version: tableVersion(root) }

@@ -3,7 +3,7 @@ import { readEtcdAccessFile } from '../../system/etcd/etcd-access-file.ts'
 import type { EtcdClient, MemberStatus } from '../../system/etcd/etcd-client.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { Home } from '../home/home.ts'
-import { etcdClientUrl } from '../peers/machine.ts'
+import { etcdClientUrl, type Machine } from '../peers/machine.ts'
 import { peerFiles, readMembership } from '../peers/membership.ts'
 import { withEtcd } from '../peers/open-etcd.ts'
 
@@ -55,6 +55,15 @@ export async function etcdHealth(home: Home, client?: EtcdClient): Promise<Membe
 }
 
 export const votes = ({ state }: MemberHealth): boolean => state === 'leader' || state === 'follower'
+
+/** Whether a manager's member votes, and has everything that this host's member had a moment before. */
+export function hasCaughtUp(home: Home, own: Machine, manager: Machine): Promise<boolean> {
+  return withEtcd(home, async (etcd) => {
+    const { status: before } = await healthOf(etcd, own.name, etcdClientUrl(own))
+    const member = await healthOf(etcd, manager.name, etcdClientUrl(manager))
+    return before !== undefined && votes(member) && (member.status?.revision ?? 0) >= before.revision
+  })
+}
 
 /** Returns the releases of the members that respond. */
 export const versionsOf = (members: readonly MemberHealth[]): string[] =>

@@ -1,6 +1,7 @@
 /** The command line of a machine's member of etcd. */
 import type { Home } from '../home/home.ts'
 import { memberFiles } from '../peers/etcd-member-folder.ts'
+import { boundMachine } from '../peers/host-addresses.ts'
 import { etcdClientUrl, etcdPeerUrl, type Machine } from '../peers/machine.ts'
 import { peerFiles } from '../peers/membership.ts'
 import { ensureTrustAnchor } from './etcd-trust.ts'
@@ -48,12 +49,13 @@ export function formatArguments(options: Readonly<Record<string, unknown>>, init
 export function etcdArguments(home: Pick<Home, 'peers'>, machine: Machine, initial: InitialCluster): string[] {
   const files = peerFiles(home)
   const anchor = ensureTrustAnchor(home)
+  const bound = boundMachine(home, machine)
   const options = {
     name: machine.name,
     'data-dir': memberFiles(home).data,
-    'listen-client-urls': etcdClientUrl(machine),
+    'listen-client-urls': etcdClientUrl(bound),
     'advertise-client-urls': etcdClientUrl(machine),
-    'listen-peer-urls': etcdPeerUrl(machine),
+    'listen-peer-urls': etcdPeerUrl(bound),
     'initial-advertise-peer-urls': etcdPeerUrl(machine),
     'client-cert-auth': true,
     'trusted-ca-file': anchor,

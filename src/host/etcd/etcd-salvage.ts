@@ -12,6 +12,7 @@ import { UserError } from '../../system/user-error.ts'
 import { type EtcdBackup, readBackup } from '../../volume/registry/real-etcd-backup.ts'
 import { type Home, logFile } from '../home/home.ts'
 import { memberFiles } from '../peers/etcd-member-folder.ts'
+import { boundMachine } from '../peers/host-addresses.ts'
 import { etcdClientUrl, etcdPeerUrl, type Machine } from '../peers/machine.ts'
 import { peerFiles } from '../peers/membership.ts'
 import { etcdArguments } from './etcd-options.ts'
@@ -37,8 +38,10 @@ export async function readMemberData(home: Home, machine: Machine): Promise<Etcd
   const copy = join(home.peers, 'etcd-copy')
   rmSync(copy, { recursive: true, force: true })
   cpSync(memberFiles(home).data, copy, { recursive: true })
-  const url = etcdClientUrl({ ...machine, port: (await freePort(machine.address)) - 1 })
-  const peerUrl = etcdPeerUrl({ ...machine, port: (await freePort(machine.address)) - 2 })
+  const bound = boundMachine(home, machine)
+  const port = (await freePort(bound.address)) - 1
+  const url = etcdClientUrl({ ...bound, port })
+  const peerUrl = etcdPeerUrl({ ...bound, port: (await freePort(bound.address)) - 2 })
   const members = [{ name: machine.name, peerUrl: etcdPeerUrl(machine) }]
   const args = [
     ...etcdArguments(home, machine, { state: 'existing', members }),
@@ -53,7 +56,8 @@ export async function readMemberData(home: Home, machine: Machine): Promise<Etcd
   })
   closeSync(log)
   const ended = once(member, 'close')
-  const etcd = new EtcdClient({ ...etcdAccessFrom(peerFiles(home).etcd), endpoints: () => [url] })
+  const endpoints = () => [etcdClientUrl({ ...machine, port })]
+  const etcd = new EtcdClient({ ...etcdAccessFrom(peerFiles(home).etcd), endpoints })
   try {
     for (const endMs = performance.now() + START_MS_MAX; ; await pause(RETRY_MS)) {
       try {

@@ -138,10 +138,13 @@ export interface HostOperations
       readonly settings: SettingHashes
       readonly canRevoke?: true
       readonly hasMaintenanceMode?: true
+      readonly hasDnsNames?: true
       readonly hasGroupRoutes?: boolean
       readonly recordFormat?: number
     }
   }
+  /** @see Relay.isCutOff */
+  isCutOff: { takes: Empty; answers: boolean }
   /** Restarts the member of etcd if it still accepts a removed host. Responds when the earlier process has exited: whether there was one. */
   renewEtcdTrust: { takes: Empty; answers: boolean }
   /** Answers when all processes of the host use the stage. Agents of earlier versions lack this operation. */

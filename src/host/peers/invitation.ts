@@ -25,7 +25,7 @@ export interface TokenKind {
 const HOST_TOKEN: TokenKind = {
   prefix: 'borealis1-',
   command: 'borealis host invite',
-  isAddress: (text) => isIP(text) !== 0,
+  isAddress: (text) => isIP(text) !== 0 || /^[a-z\d.-]+$/.test(text),
 }
 
 const HASH_BYTES = 32

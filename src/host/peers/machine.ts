@@ -4,7 +4,7 @@ export interface Machine {
   /** `host-2`. A name is never used again. */
   readonly name: string
   readonly zone: string
-  /** The IP address at which other machines reach it. */
+  /** The DNS name or IP address at which other machines reach it. */
   readonly address: string
   /** The port of its relay. Its member of etcd has the next two. */
   readonly port: number

@@ -5,6 +5,7 @@
 import { existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { writeDurably } from '../../system/files/secret-file.ts'
+import { knownAddressesFile } from '../../system/network/known-addresses.ts'
 import { fields, flag, integer, list, oneOf, parseJson, text } from '../../system/text/json-fields.ts'
 import { UserError } from '../../system/user-error.ts'
 import type { Home } from '../home/home.ts'
@@ -26,6 +27,8 @@ export interface PeerCredentials {
   readonly certificate: string
   readonly key: string
   readonly authorityCertificate: string
+  /** The path of `peerFiles().addresses`. */
+  readonly addressesFile?: string
 }
 
 const FORMAT = 1
@@ -36,6 +39,7 @@ export const peerFiles = ({ peers }: Pick<Home, 'peers'>) => ({
   removed: join(peers, 'removed.json'),
   /** Derived from the membership, for the modules below this one (`system/etcd/etcd-access-file.ts`). */
   etcd: join(peers, 'etcd.json'),
+  addresses: knownAddressesFile(peers),
   certificate: join(peers, 'host.crt'),
   key: join(peers, 'host.key'),
   authorityCertificate: join(peers, 'authority.crt'),
@@ -131,6 +135,7 @@ export function readCredentials(home: Pick<Home, 'peers'>): PeerCredentials {
     certificate: readFileSync(files.certificate, 'utf8'),
     key: readFileSync(files.key, 'utf8'),
     authorityCertificate: readFileSync(files.authorityCertificate, 'utf8'),
+    addressesFile: files.addresses,
   }
 }
 

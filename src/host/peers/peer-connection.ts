@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { Socket } from 'node:net'
 import { type ConnectionOptions, connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls'
 import { limitUnacknowledgedTime, socketFrom } from '../../ipc/tcp-options.ts'
+import { knownAddress } from '../../system/network/known-addresses.ts'
 import { messageOf } from '../../system/user-error.ts'
 import { authorityHash } from './host-certificates.ts'
 import type { Machine } from './machine.ts'
@@ -22,8 +23,8 @@ export interface ConnectOptions {
 
 interface Identity {
   readonly secureContext: SecureContext
-  /** The address in the certificate. Relays accept it from no other. */
-  readonly source: string | undefined
+  /** The DNS name or IP address in the certificate. Relays accept it from no other. */
+  readonly advertised: string | undefined
 }
 
 /** Allows for two lost SYN packets, which are sent again after 1 and 3 s. */
@@ -53,13 +54,20 @@ export async function connectToPeer(
   target: PeerTarget,
   options: ConnectOptions = {},
 ): Promise<TLSSocket> {
-  const identity = identities.getOrInsertComputed(credentials, () => ({
+  const { secureContext, advertised } = identities.getOrInsertComputed(credentials, () => ({
     secureContext: createSecureContext(tlsOptions(credentials)),
-    source: /IP Address:([^,]+)/.exec(new X509Certificate(credentials.certificate).subjectAltName ?? '')?.[1],
+    advertised: /, (?:IP Address|DNS):([^,]+)/.exec(
+      new X509Certificate(credentials.certificate).subjectAltName ?? '',
+    )?.[1],
   }))
+  const { addressesFile = '' } = credentials
+  const source = advertised && knownAddress(addressesFile, advertised)
+  const relay = { address: knownAddress(addressesFile, machine.address) ?? machine.address, port: machine.port }
   const checkServerIdentity: ConnectionOptions['checkServerIdentity'] = (_, { subject }) =>
     subject.CN === machine.name ? undefined : new Error(`the host at its address is ${subject.CN}`)
-  return open(machine.name, machine, { ...identity, checkServerIdentity }, options, (socket) => ask(socket, target))
+  return open(machine.name, relay, { secureContext, source, checkServerIdentity }, options, (socket) =>
+    ask(socket, target),
+  )
 }
 
 /**
@@ -106,7 +114,7 @@ function createSocket(name: string, source: string | undefined): Socket {
 async function open<T>(
   name: string,
   { address, port }: RelayAddress,
-  { source, ...tls }: ConnectionOptions & Partial<Identity>,
+  { source, ...tls }: ConnectionOptions & { readonly source?: string | undefined },
   { timeoutMs = CONNECT_MS_MAX, signal, allowHalfOpen = false }: ConnectOptions,
   use: (socket: TLSSocket) => Promise<T>,
 ): Promise<T> {

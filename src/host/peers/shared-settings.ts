@@ -16,6 +16,7 @@ const NAMES = [
   'BOREALIS_KMS_KEY',
   'BOREALIS_DOMAIN',
   'BOREALIS_RECORD_FORMAT',
+  'BOREALIS_KUBERNETES',
 ] as const
 
 /** Hashes by name, as values may contain secrets. */

@@ -12,6 +12,7 @@ import { SystemError } from '../../system/system-error.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { Home } from '../home/home.ts'
 import { memberSocket } from '../peers/cross-region-folder.ts'
+import { hasDnsName } from '../peers/host-addresses.ts'
 import { isSignedBy } from '../peers/host-certificates.ts'
 import type { PeerCredentials } from '../peers/membership.ts'
 import { describeRemovals } from '../peers/missed-removals.ts'
@@ -53,6 +54,8 @@ export const UNAUTHENTICATED = {
 /** A connection and its TLS socket have this in common. */
 const endpointOf = ({ remoteAddress, remotePort }: Socket): string => `${remoteAddress} ${remotePort}`
 
+const nameIn = ({ subject }: X509Certificate): string => subject.replace(/^CN=/, '')
+
 function connectToTarget(home: Home, target: LocalTarget, { remoteAddress = '::' }: Socket): Socket {
   if (typeof target === 'string') return connectLocally(serviceSocket(home, target))
   if (target.kind === 'instance') return connectFor(target.client, target.address, target.port)
@@ -89,7 +92,7 @@ export class PeerServer {
   /** Begins the handshake on a new connection. */
   accept(socket: Socket): void {
     const links = this.#dependencies.links.values()
-    const [waiting, countMax] = links.some(({ machine }) => machine.address === socket.remoteAddress)
+    const [waiting, countMax] = links.some(({ address }) => address === socket.remoteAddress)
       ? [this.#ofHosts, UNAUTHENTICATED.ofHostsMax]
       : [this.#ofOthers, UNAUTHENTICATED.ofOthersMax]
     const [oldest] = waiting
@@ -120,16 +123,17 @@ export class PeerServer {
     if (socket === undefined) return void peer.destroy()
     try {
       const target = parseRequest(await readFirstLine(peer))
-      if (target === 'certificate') peer.resume().end(ACCEPTED_LINE + this.#reissue(peer))
+      if (target === 'certificate') peer.resume().end(ACCEPTED_LINE + (await this.#reissue(peer)))
       else if (target === 'removals') {
         // A removed host may ask too: nothing else tells it why it is refused.
-        this.#certificateOf(peer)
-        peer.resume().end(ACCEPTED_LINE + describeRemovals(this.#dependencies.home))
+        const link = this.#dependencies.links.get(nameIn(this.#certificateOf(peer)))
+        const runningAt = link?.isConnected ? link.address : undefined
+        peer.resume().end(ACCEPTED_LINE + describeRemovals(this.#dependencies.home, runningAt))
       } else if (target === 'join') {
         this.#closeAfter(socket, UNAUTHENTICATED.joinMsMax)
         await this.#passOn(peer, target)
       } else {
-        const link = this.#authenticate(peer)
+        const link = await this.#authenticate(peer)
         for (const waiting of [this.#ofHosts, this.#ofOthers]) waiting.delete(endpoint)
         clearTimeout(this.#deadlines.get(socket))
         await this.#serveHost(link, peer, target)
@@ -144,8 +148,8 @@ export class PeerServer {
   }
 
   /** @throws PeerError `Forbidden` */
-  #authenticate(peer: TLSSocket): PeerLink {
-    const link = this.#identify(peer)
+  async #authenticate(peer: TLSSocket): Promise<PeerLink> {
+    const link = await this.#identify(peer)
     if (peer.authorized) return link
     throw new PeerError('Forbidden', `it does not accept this host's certificate: ${peer.authorizationError}`)
   }
@@ -159,20 +163,24 @@ export class PeerServer {
   }
 
   /** Finds the host whose certificate the client has, even if that has expired. @throws PeerError `Forbidden` */
-  #identify(peer: TLSSocket): PeerLink {
+  async #identify(peer: TLSSocket): Promise<PeerLink> {
     const certificate = this.#certificateOf(peer)
-    const name = certificate.subject.replace(/^CN=/, '')
-    const link = this.#dependencies.links.get(name)
-    if (link === undefined) throw new PeerError('Forbidden', `${name} is not a host of its region`)
+    const name = nameIn(certificate)
+    const { links } = this.#dependencies
+    const link = links.get(name)
+    const source = peer.remoteAddress?.replace(/%.*/, '') ?? '::'
     // A machine that was started from a copy of a host's disk has that host's certificate, but not its address.
-    if (certificate.checkIP(peer.remoteAddress?.replace(/%.*/, '') ?? '::') === undefined)
-      throw new PeerError('Forbidden', `${name} has the address ${link.machine.address}, not ${peer.remoteAddress}`)
-    return link
+    const isThere =
+      link && hasDnsName(link.machine) ? await link.isAt(source) : certificate.checkIP(source) !== undefined
+    if (link === undefined || link !== links.get(name))
+      throw new PeerError('Forbidden', `${name} is not a host of its region`)
+    if (isThere) return link
+    throw new PeerError('Forbidden', `${name} has the address ${link.address ?? link.machine.address}, not ${source}`)
   }
 
   /** A host that was down for months may ask with an expired certificate, as it is still in the membership. */
-  #reissue(peer: TLSSocket): string {
-    const { machine } = this.#identify(peer)
+  async #reissue(peer: TLSSocket): Promise<string> {
+    const { machine } = await this.#identify(peer)
     const certificate = reissue(this.#dependencies.home, machine, `${peer.getPeerX509Certificate()}`)
     if (certificate === undefined) throw new PeerError('NotListening', 'it does not have the key of the CA')
     return certificate

@@ -12,10 +12,12 @@ import { Listener } from '../../ipc/listener.ts'
 import { socketOf } from '../../ipc/socket.ts'
 import { spliceToHost } from '../../ipc/splice.ts'
 import { resetConnection, type TcpAddress } from '../../ipc/tcp-options.ts'
+import { recordAddresses } from '../../system/network/known-addresses.ts'
 import { messageOf } from '../../system/user-error.ts'
 import type { Home } from '../home/home.ts'
+import { boundMachine, hasDnsName, ipAddressOf, resolveHost } from '../peers/host-addresses.ts'
 import type { Machine } from '../peers/machine.ts'
-import { type Membership, type PeerCredentials, readCredentials } from '../peers/membership.ts'
+import { type Membership, type PeerCredentials, peerFiles, readCredentials } from '../peers/membership.ts'
 import type { GroupRouteStatus, Routes } from '../peers/routes.ts'
 import { renewCertificate } from './certificate-renewal.ts'
 import { BEAT_MS, PeerLink } from './peer-link.ts'
@@ -53,14 +55,19 @@ export class Relay {
   readonly #timer = setInterval(() => {
     const { peerSilentMs } = hostTimeouts(this.#home.root)
     for (const link of this.#links.values()) link.beat(peerSilentMs)
+    // A write may have failed, or a command may have written what DNS says.
+    this.#recordAddresses()
   }, BEAT_MS)
   readonly #renewalTimer = setInterval(() => void this.renewIfDue(), RENEWAL_CHECK_MS)
   readonly #renewal: { problem: string | null } = { problem: null }
+  readonly #recording: { problem: string | null } = { problem: null }
+  readonly #resolve: typeof resolveHost
   #settings: RelaySettings
   #port: Listener | undefined
 
-  constructor(home: Home, settings: RelaySettings, log: (line: string) => void) {
+  constructor(home: Home, settings: RelaySettings, log: (line: string) => void, resolve = resolveHost) {
     this.#home = home
+    this.#resolve = resolve
     this.#log = log
     this.#settings = settings
     this.#server = new PeerServer(settings.credentials, {
@@ -80,7 +87,7 @@ export class Relay {
     this.#server.setCredentials(credentials)
     this.#settings = settings
     const self = membership.machines.find(({ name }) => name === membership.self)
-    this.#listenAt(self)
+    this.#listenAt(self && boundMachine(this.#home, self))
     // A host that was removed serves nobody.
     this.#setMachines(self === undefined ? [] : membership.machines)
     this.#setRoutes(routeTable(routes, membership.self, local))
@@ -100,9 +107,29 @@ export class Relay {
       link.close()
       this.#links.delete(name)
     }
-    const dependencies = { credentials: () => this.#settings.credentials, log: this.#log }
-    for (const machine of machines)
-      this.#links.getOrInsertComputed(machine.name, () => new PeerLink(machine, dependencies))
+    for (const machine of machines) this.#links.getOrInsertComputed(machine.name, () => this.#link(machine))
+  }
+
+  #link(machine: Machine): PeerLink {
+    return new PeerLink(machine, ipAddressOf(this.#home, machine), {
+      credentials: () => this.#settings.credentials,
+      log: this.#log,
+      resolve: hasDnsName(machine) && machine.name !== this.#settings.membership.self ? this.#resolve : undefined,
+      onMove: () => this.#recordAddresses(),
+    })
+  }
+
+  #recordAddresses(): void {
+    const { self } = this.#settings.membership
+    const named = [...this.#links.values()].flatMap(({ machine, address }) =>
+      hasDnsName(machine) && machine.name !== self && address !== undefined ? [[machine.address, address]] : [],
+    )
+    try {
+      if (named.length > 0) recordAddresses(peerFiles(this.#home).addresses, Object.fromEntries(named))
+      this.#recording.problem = null
+    } catch (error) {
+      this.#recording.problem = `the addresses of other hosts cannot be stored: ${messageOf(error)}`
+    }
   }
 
   #setRoutes(table: ReadonlyMap<RouteKey, Route>): void {
@@ -136,10 +163,10 @@ export class Relay {
   /** @throws PeerError */
   async #forward(client: Socket, { destination, machine }: Route, connections: SocketSet): Promise<void> {
     const link = this.#links.get(machine)
-    const self = this.#links.get(this.#settings.membership.self)?.machine
-    if (link === undefined || self === undefined) return resetConnection(client)
-    const { remoteAddress = self.address } = client
-    const source = isLocalClient(remoteAddress) ? self.address : remoteAddress
+    const own = this.#port?.address.address
+    if (link === undefined || own === undefined) return resetConnection(client)
+    const { remoteAddress = own } = client
+    const source = isLocalClient(remoteAddress) ? own : remoteAddress
     const peer = await (destination.kind === 'instance'
       ? link.connectSession({ ...destination, client: source }, client)
       : link.connect(destination))
@@ -166,6 +193,7 @@ export class Relay {
     const sources = [
       this.#port,
       this.#renewal,
+      this.#recording,
       ...this.#links.values(),
       ...this.#routes.values().map(({ listener }) => listener),
     ]

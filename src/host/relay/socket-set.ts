@@ -5,6 +5,10 @@ import { resetConnection } from '../../ipc/tcp-options.ts'
 export class SocketSet {
   readonly #sockets = new Set<Socket>()
 
+  get isEmpty(): boolean {
+    return this.#sockets.size === 0
+  }
+
   add(socket: Socket): void {
     if (socket.destroyed) return
     this.#sockets.add(socket)

@@ -5,21 +5,29 @@ import { hasTable, statement } from '../../system/files/sqlite-statements.ts'
 import { refuse } from '../control-plane-error.ts'
 import type { ControlStore } from './control-store.ts'
 
-/** An endpoint of a cluster. Resource ids keep a port with it through renames, and away from a later namesake. */
+/** An endpoint of a cluster or a DB proxy. Resource ids keep a port with it through renames, and away from a later namesake. */
 export type PortTarget =
   | { readonly type: 'writer' | 'reader' }
-  | { readonly type: 'custom' | 'instance'; readonly resourceId: string }
+  | { readonly type: 'custom' | 'instance' | 'proxy'; readonly resourceId: string }
 
 export interface FixedPortRecord extends FixedPort {
-  /** The resource id of the cluster. */
+  /** The resource id of the cluster, or of the proxy. */
   readonly cluster: string
   readonly target: PortTarget
   /** DNS names and IP addresses of load balancers, for certificates and IAM tokens. */
   readonly names: readonly string[]
 }
 
+/** Returns the present name of the port's cluster or proxy. */
+export const ownerName = (store: ControlStore, { cluster: id, target }: FixedPortRecord): string | undefined =>
+  (target.type === 'proxy' ? proxyOf(store, id) : store.clusterById(id))?.name
+
+const proxyOf = (store: ControlStore, id: string) => store.proxies().find(({ resourceId }) => resourceId === id)
+
 /** Returns the present name of the port's endpoint; undefined if that was deleted. */
 export function targetName(store: ControlStore, { cluster: id, target }: FixedPortRecord): string | undefined {
+  if (target.type === 'proxy')
+    return proxyOf(store, id)?.endpoints.find(({ resourceId }) => resourceId === target.resourceId)?.name
   const cluster = store.clusterById(id)?.name
   if (cluster === undefined || !('resourceId' in target)) return cluster
   const candidates = target.type === 'custom' ? store.endpointsOf(cluster) : store.instancesOf(cluster)

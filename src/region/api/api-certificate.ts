@@ -3,6 +3,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { hostname, networkInterfaces } from 'node:os'
 import type { SecureContext } from 'node:tls'
+import { configuredRelease, serviceNames } from '../../kubernetes/release.ts'
 import type { Authority } from '../../services/certificates/authority.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 
@@ -45,8 +46,13 @@ export const operatorCertificate = (path = operatorPath()): (() => SecureContext
 
 function ownNames(): string[] {
   const addresses = Object.values(networkInterfaces()).flatMap((each) => each ?? [])
+  const release = configuredRelease()
   // Link-local addresses are ambiguous without their interface.
-  return [hostname(), ...addresses.filter(({ scopeid }) => !scopeid).map(({ address }) => address)]
+  return [
+    hostname(),
+    ...(release ? serviceNames(release, release.name) : []),
+    ...addresses.filter(({ scopeid }) => !scopeid).map(({ address }) => address),
+  ]
 }
 
 /**

@@ -9,6 +9,7 @@ import type { ControlStore } from '../../records/clusters/control-store.ts'
 import {
   type FixedPortRecord,
   fixedPorts,
+  ownerName,
   type PortTarget,
   putFixedPort,
   removeFixedPort,
@@ -66,7 +67,7 @@ async function statusOf(region: Region, records: readonly FixedPortRecord[]): Pr
     const { port, bind, healthPort, names, target } = record
     return {
       port,
-      cluster: region.store.clusterById(record.cluster)?.name ?? '',
+      cluster: ownerName(region.store, record) ?? '',
       type: target.type,
       endpoint: targetName(region.store, record) ?? '',
       ...{ bind, healthPort, names },
@@ -91,23 +92,36 @@ function findTarget(store: ControlStore, cluster: ClusterRecord, { type, endpoin
   throw new UserError(`cluster ${cluster.name} has no ${type} endpoint ${JSON.stringify(endpoint)}${others}`)
 }
 
-/** @throws UserError unless the port may be set now; SystemError `InvalidField` */
-function checkedRecord(region: Region, request: PortRequest): FixedPortRecord {
-  const { store } = region
+/** @throws UserError */
+function findEndpoint(store: ControlStore, request: PortRequest): Pick<FixedPortRecord, 'cluster' | 'target'> {
+  if (oneOf(request.type, 'type', ['writer', 'reader', 'custom', 'instance', 'proxy']) === 'proxy') {
+    const proxy = store.proxy(request.cluster)
+    if (proxy === undefined) throw new UserError(`there is no proxy ${request.cluster}: see borealis proxy list`)
+    const { resourceId } = proxy.endpoints.find(({ name }) => name === request.endpoint) ?? {}
+    if (resourceId !== undefined) return { cluster: proxy.resourceId, target: { type: 'proxy', resourceId } }
+    throw new UserError(`proxy ${proxy.name} has no endpoint ${JSON.stringify(request.endpoint)}`)
+  }
   const cluster = store.cluster(request.cluster)
   if (cluster === undefined || cluster.isTemporary || cluster.witnessOf !== undefined)
     throw new UserError(`there is no cluster ${request.cluster}: see borealis cluster list`)
   if (cluster.stage === 'deleting') throw new UserError(`cluster ${cluster.name} is being deleted`)
-  oneOf(request.type, 'type', ['writer', 'reader', 'custom', 'instance'])
+  return { cluster: cluster.resourceId, target: findTarget(store, cluster, request) }
+}
+
+/** @throws UserError, SystemError `InvalidField` */
+const parseRequest = (region: Region, request: PortRequest): FixedPortRecord => ({
+  port: integer(request.port, 'port', 1, PORT_MAX),
+  bind: oneOf(request.bind ?? (region.hostUpdates === undefined ? 'localhost' : 'host'), 'bind', BINDINGS),
+  healthPort: request.healthPort === null ? null : integer(request.healthPort, 'healthPort', 1, PORT_MAX),
+  ...findEndpoint(region.store, request),
+  names: [...new Set(list(request.names, 'names', text).map(canonicalName))],
+})
+
+/** @throws UserError unless the port may be set now */
+function checkRecord(region: Region, record: FixedPortRecord): void {
+  const { store } = region
+  if (targetName(store, record) === undefined) throw new UserError(`the endpoint for port ${record.port} was deleted`)
   const machines = region.hostUpdates === undefined ? [] : region.machines.list()
-  const record: FixedPortRecord = {
-    port: integer(request.port, 'port', 1, PORT_MAX),
-    bind: oneOf(request.bind ?? (machines.length > 0 ? 'host' : 'localhost'), 'bind', BINDINGS),
-    healthPort: request.healthPort === null ? null : integer(request.healthPort, 'healthPort', 1, PORT_MAX),
-    cluster: cluster.resourceId,
-    target: findTarget(store, cluster, request),
-    names: [...new Set(list(request.names, 'names', text).map(canonicalName))],
-  }
   const clusterPorts = new Map(
     store
       .clusters()
@@ -118,15 +132,16 @@ function checkedRecord(region: Region, request: PortRequest): FixedPortRecord {
   const { domain } = region.names.namespace
   const problem = portProblem(record, { ports: fixedPorts(store), clusterPorts, machines, domain })
   if (problem !== undefined) throw new UserError(`port ${record.port} cannot be set: ${problem}`)
-  return record
 }
 
-/** Sends the endpoints of a cluster to all hosts, and certificates with the present names to its instances. */
-async function publish({ store, control, endpoints }: Region, resourceId: string): Promise<void> {
+/** Sends the endpoints of a cluster or proxy to all hosts, and certificates with the present names to its instances or pool. */
+async function publish({ store, control, endpoints, pools }: Region, resourceId: string): Promise<void> {
   const name = store.clusterById(resourceId)?.name
-  if (name === undefined) return
-  endpoints.update(name)
-  await Promise.all([control.reconfigureInstances(name), endpoints.published()])
+  if (name === undefined) {
+    pools.updateProxies()
+    endpoints.updateProxies()
+  } else endpoints.update(name)
+  await Promise.all([name && control.reconfigureInstances(name), endpoints.published()])
 }
 
 /** @returns the last result */
@@ -138,14 +153,14 @@ async function poll<T>(ask: () => Promise<T>, isSettled: (result: T) => boolean)
 }
 
 /** @throws UserError, without a change, unless every host that responds could listen */
-export async function setPort(region: Region, request: PortRequest): Promise<PortStatus> {
-  const tested = checkedRecord(region, request)
-  const responses = await askHosts(region, (agent) => agent.request('testPort', tested))
-  const failed = responses.map((each) => onHost(tested, each)).find(({ state }) => state === 'failed')
+export async function setPortRecord(region: Region, record: FixedPortRecord): Promise<PortStatus> {
+  checkRecord(region, record)
+  const responses = await askHosts(region, (agent) => agent.request('testPort', record))
+  const failed = responses.map((each) => onHost(record, each)).find(({ state }) => state === 'failed')
   if (failed !== undefined)
-    throw new UserError(`port ${tested.port} cannot be set, as ${failed.host} cannot listen: ${failed.problem}`)
+    throw new UserError(`port ${record.port} cannot be set, as ${failed.host} cannot listen: ${failed.problem}`)
   // Other commands may have run meanwhile.
-  const record = checkedRecord(region, request)
+  checkRecord(region, record)
   putFixedPort(region.store, record)
   await publish(region, record.cluster)
   return poll(
@@ -153,6 +168,9 @@ export async function setPort(region: Region, request: PortRequest): Promise<Por
     ({ hosts }) => hosts.every(({ state }) => state !== 'failed'),
   )
 }
+
+export const setPort = async (region: Region, request: PortRequest): Promise<PortStatus> =>
+  setPortRecord(region, parseRequest(region, request))
 
 /** @returns the hosts that have not confirmed that the port is closed @throws UserError */
 export async function removePort(region: Region, port: number): Promise<string[]> {

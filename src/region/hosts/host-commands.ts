@@ -3,6 +3,8 @@
 import { readFileSync } from 'node:fs'
 import { isAbsolute } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { hasCaughtUp } from '../../host/etcd/etcd-health.ts'
+import { hasDnsName } from '../../host/peers/host-addresses.ts'
 import { authorityHash, issueHostCertificate } from '../../host/peers/host-certificates.ts'
 import { formatToken, INVITATION_MS, newSecret, secretHash } from '../../host/peers/invitation.ts'
 import { FIRST_MACHINE } from '../../host/peers/machine.ts'
@@ -24,6 +26,7 @@ import type { HostStatus, JoinAnswer, JoinRequest } from '../messages/host-messa
 import type { Region } from '../region.ts'
 import { ZONES } from '../storage/storage-layout.ts'
 import { checkJoiningEtcd } from './etcd-admission.ts'
+import { untilCaughtUp } from './host-catch-up.ts'
 import { machineName, removedMachines, zoneForNewMachine } from './machine-plan.ts'
 import type { MembershipLoop, Revocation } from './membership-loop.ts'
 import { parseHostAddress } from './own-address.ts'
@@ -57,8 +60,16 @@ export class HostCommands {
         machines: this.#list(),
       }),
       invite: async (_, _say, _client, origin) => this.#invite(origin?.machine ?? this.#region.machines.self),
-      join: (request) => this.#join(request),
+      join: (request, _, client) => this.#join(request, client),
       joined: ({ host }, _, client) => this.#joined(host, client),
+      catchUp: (_, say, client, origin) => {
+        const host = origin?.machine ?? this.#region.machines.self
+        return untilCaughtUp(
+          { region: this.#region, host, membershipProblem: () => this.#membershipProblem(host) },
+          say,
+          client,
+        )
+      },
       drainHost: ({ host, isCancelled }, say, client) =>
         isCancelled ? this.#cancelDraining(host) : this.#drain(host, say, client),
       startMaintenance: async (request) => {
@@ -163,6 +174,10 @@ export class HostCommands {
       throw new UserError(
         "this machine runs an older version of Borealis, which cannot read the region's volumes: upgrade it",
       )
+    if (request.hasDnsNames !== true && this.#loop.list.machines.some(hasDnsName))
+      throw new UserError(
+        'this machine runs an older version of Borealis, which needs IP addresses for hosts: upgrade it',
+      )
     const settings = differingSettings(record(request.settings, 'settings'))
     if ((request.isEtcdExternal === true) !== usesExternalEtcd(this.#region.home)) settings.push('BOREALIS_ETCD_URLS')
     if (settings.length > 0)
@@ -172,21 +187,35 @@ export class HostCommands {
     if (problem !== null) throw new UserError(`this host cannot use the backup store: ${problem}`)
   }
 
-  async #join(request: JoinRequest): Promise<JoinAnswer> {
+  /** Returns the host that has an address, if a new one may replace it. @throws UserError if it may not */
+  async #predecessor(address: string, { replaces }: JoinRequest): Promise<MachineRecord | undefined> {
+    const taken = this.#loop.list.machines.find((each) => each.address === address && each.stage !== 'joining')
+    if (taken === undefined) return undefined
+    if (replaces !== true)
+      throw new UserError(`${address} belongs to ${taken.name}; if that is lost, use borealis host join --replace`)
+    if (!this.#region.machines.isSilent(taken.name))
+      throw new UserError(`${address} belongs to ${taken.name}, which has just responded`)
+    await this.#checkRemoval(taken)
+    return taken
+  }
+
+  async #join(request: JoinRequest, client: AbortSignal): Promise<JoinAnswer> {
     this.#checkNewcomer(request)
     const etcdNotes = await checkJoiningEtcd(this.#region.home, request.etcdVersion)
     const address = parseHostAddress(text(request.address, 'address'))
     const port = integer(request.port, 'port', 1, 65_533)
+    const lost = await this.#predecessor(address, request)
     const { joined, machines: before } = this.#loop.list
     // An earlier attempt at this address has not got as far as starting the host.
     const others = before.filter((each) => each.address !== address || each.stage !== 'joining')
-    const taken = others.find((each) => each.address === address)
-    if (taken !== undefined)
+    const staying = others.filter(({ name }) => name !== lost?.name)
+    const older = hasDnsName({ address }) ? staying.find((each) => !this.#loop.acceptsDnsNames(each)) : undefined
+    if (older !== undefined)
       throw new UserError(
-        `${address} belongs to ${taken.name}; if that is lost, use borealis host remove ${taken.name}`,
+        `${older.name} does not respond, or its version needs IP addresses for hosts: start or upgrade it`,
       )
-    if (others.length >= HOSTS_MAX) throw new UserError(`a region has at most ${HOSTS_MAX} hosts`)
-    const zone = request.zone === null ? zoneForNewMachine(others) : oneOf(request.zone, 'zone', ZONES)
+    if (staying.length >= HOSTS_MAX) throw new UserError(`a region has at most ${HOSTS_MAX} hosts`)
+    const zone = request.zone === null ? (lost?.zone ?? zoneForNewMachine(others)) : oneOf(request.zone, 'zone', ZONES)
     const { home } = this.#region
     let number = joined + 1
     // Records from a backup may not know of all former machines, whose certificates must stay revoked.
@@ -196,6 +225,7 @@ export class HostCommands {
     const authority = { certificate: authorityCertificate, key: readFileSync(peerFiles(home).authorityKey, 'utf8') }
     const certificate = issueHostCertificate(authority, machine, text(request.publicKey, 'publicKey'))
     await this.#loop.change([...others, machine], number)
+    if (lost !== undefined) await this.#removeRecord(lost, client)
     const { version, machines } = this.#loop.list
     const membership = { version, self: machine.name, machines: machines.map(machineOf) }
     const isInFolders = this.#region.databases !== undefined
@@ -237,6 +267,17 @@ export class HostCommands {
     }
     await this.#wait(waitsFor, client, JOIN_MS_MAX)
     return null
+  }
+
+  async #membershipProblem(host: string): Promise<string | undefined> {
+    const { home, machines } = this.#region
+    const record = this.#find(host)
+    if (record.stage === 'joining' || !this.#loop.answers(host)) return 'the active manager does not reach this host'
+    if (!this.#loop.isSettled) return 'the members of etcd are being changed'
+    if (!record.isManager || usesExternalEtcd(home)) return undefined
+    return (await hasCaughtUp(home, machineOf(this.#find(machines.self)), machineOf(record)))
+      ? undefined
+      : 'etcd is catching up'
   }
 
   // -------------------------------------------------------------- leaving

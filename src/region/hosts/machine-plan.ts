@@ -40,7 +40,9 @@ export function wantedManagers(
   ]
   const firstOfZones = candidates.filter((each) => candidates.find(({ zone }) => zone === each.zone) === each)
   const ranked = [...new Set([...firstOfZones, ...candidates])]
-  const best = ranked.slice(0, ranked.length >= MANAGERS ? MANAGERS : 1)
+  // Two managers wait for the third that replaces a lost one.
+  const fewer = machines.some(({ stage }) => stage === 'joining') ? Math.max(1, managers.length) : 1
+  const best = ranked.slice(0, ranked.length >= MANAGERS ? MANAGERS : fewer)
   const exchanged = active.filter((each) => each.isManager !== best.includes(each))
   const isPostponed = managers.length === MANAGERS && exchanged.some(({ name }) => isInMaintenance(name))
   return (isPostponed ? managers : best).map(({ name }) => name)

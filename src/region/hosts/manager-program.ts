@@ -14,6 +14,7 @@ import { serviceSocket } from '../../host/peers/peer-protocol.ts'
 import { RemoteAgent, type RemoteAgentOptions } from '../../host/remote/remote-agent.ts'
 import { hostTimeouts } from '../../instance/failure-detection/host-stage.ts'
 import { connectLocally } from '../../ipc/local-stream.ts'
+import { configuredRelease } from '../../kubernetes/release.ts'
 import { ControlStore } from '../../records/clusters/control-store.ts'
 import { machineList, machineOf } from '../../records/machines/machine-records.ts'
 import { waitForLock } from '../../system/files/folder-lock.ts'
@@ -59,10 +60,13 @@ async function waitUntilReady({ machines }: Region, commands: RegionCommands): P
   return machines.list().some(({ name }) => machines.isSilent(name)) ? [] : commands.closedClusters()
 }
 
+const loadController = () => import('../kubernetes-region.ts')
+
 /** Loads what a region only imports when it starts, so that a takeover does not wait for it. */
 async function preloadRegion(): Promise<void> {
   await import('../../volume/registry/real-etcd-registry.ts')
   await import('../../api/rds-db/login-server.ts')
+  if (configuredRelease() !== undefined) await loadController()
   saveCompiledCode()
 }
 
@@ -120,6 +124,8 @@ async function lead(
   const server = await serveCommands({ socket }, handlers, () => region.state, replica.barrier)
   region.operator = regionOperator(region)
   say(`${self} is the active manager`)
+  const release = configuredRelease()
+  if (release !== undefined) void (await loadController()).runController(release, region, say)
   const copier = regionCopier(home, region.control.accounts, say)
   void copier.run()
   setTimeout(() => standby.close(), CLOSE_STANDBY_AFTER_MS).unref()

@@ -1,6 +1,7 @@
 /** Keeps the agents and the members of etcd in line with the recorded machines, and keeps the right ones as managers. */
 import { setTimeout as pause } from 'node:timers/promises'
 import { addEtcdMember, removeEtcdMember, untilMemberWorks } from '../../host/etcd/etcd-members.ts'
+import { hasDnsName } from '../../host/peers/host-addresses.ts'
 import { readManagerKeys } from '../../host/peers/manager-keys.ts'
 import { usesExternalEtcd } from '../../host/peers/open-etcd.ts'
 import { differingSettings } from '../../host/peers/shared-settings.ts'
@@ -34,6 +35,8 @@ interface Delivery {
   readonly canRevoke?: true
   /** Missing for an agent of a version without maintenance mode. */
   readonly hasMaintenanceMode?: true
+  /** Missing for an agent of a version that needs IP addresses. */
+  readonly hasDnsNames?: true
   /** @see NodeStatus.recordFormat */
   readonly recordFormat?: number
 }
@@ -104,6 +107,11 @@ export class MembershipLoop {
   get managersWithoutMaintenanceMode(): string[] {
     const isOlder = (name: string): boolean => this.answers(name) && !this.#delivered.get(name)?.hasMaintenanceMode
     return this.list.machines.flatMap(({ name, isManager }) => (isManager && isOlder(name) ? name : []))
+  }
+
+  /** Whether a machine is known to accept hosts with DNS names. */
+  acceptsDnsNames({ name }: MachineRecord): boolean {
+    return this.list.machines.some(hasDnsName) || this.#delivered.get(name)?.hasDnsNames === true
   }
 
   readonly logReaders = (): LogReader[] => this.list.machines.map(({ name }) => this.#delivered.get(name))

@@ -6,14 +6,13 @@ import { isServerless } from '../../cluster/decisions/pause.ts'
 import { dsqlHosts } from '../../cluster/endpoints/dsql-endpoints.ts'
 import { stableAddress } from '../../cluster/endpoints/instance-address.ts'
 import { forwardAddress, proxyHosts } from '../../cluster/endpoints/pool-endpoints.ts'
-import { fixedPortHosts } from '../../cluster/endpoints/port-endpoints.ts'
+import { fixedPortHosts, fixedPortTokenHosts } from '../../cluster/endpoints/port-endpoints.ts'
 import { poolsOf, proxyById } from '../../cluster/pools/pool-plans.ts'
 import { poolOfToken } from '../../cluster/pools/pool-token.ts'
 import type { RegionControl } from '../../control/region-control.ts'
 import { engineNamed } from '../../engine/engines.ts'
 import { type EndpointNamespace, endpointName } from '../../gateway/endpoint-name.ts'
 import { frontAddress } from '../../gateway/front-end-messages.ts'
-import { formatSocketAddress } from '../../gateway/socket-address.ts'
 import { type ClusterRecord, type DsqlCluster, isDsql } from '../../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../../records/clusters/control-store.ts'
 import type { ProxyRecord } from '../../records/proxies/proxy-records.ts'
@@ -86,8 +85,8 @@ export class IamLogins {
     if (cluster === undefined) return this.#checkAtProxy(login)
     if (isDsql(cluster)) return this.#checkDsql(cluster, login)
     const { plane } = control.accounts.of(cluster.account)
-    // Clusters share these hosts, so the port keeps one of them from using a token that it has received for another.
-    const atPorts = fixedPortHosts(control.store, cluster, hostAddresses()).map(formatSocketAddress)
+    const proxies = control.store.proxiesOf(cluster.resourceId).filter(({ otherLogins }) => otherLogins === 'database')
+    const atPorts = [cluster, ...proxies].flatMap((each) => fixedPortTokenHosts(control.store, each, hostAddresses()))
     const hosts = hostsOf(control.store, cluster, names).union(new Set(atPorts))
     const pool = poolOfToken(control.store, login.token, cluster.resourceId)
     const reason = await (pool === undefined
@@ -102,11 +101,11 @@ export class IamLogins {
   /** Decides on a client of a DB proxy. The proxy logs refusals. */
   async #checkAtProxy(login: DatabaseLogin): Promise<LoginDecision> {
     const { refusalOfLogin } = await import('../../api/rds-db/login-token.ts')
-    const { control, names, barrier } = this.#options
+    const { control, names, barrier, hostAddresses } = this.#options
     const proxy = proxyById(control.store, login.cluster)
     if (proxy === undefined) return 'there is no such cluster'
     const { plane } = control.accounts.of(proxy.account)
-    const hosts = new Set(proxyHosts(proxy, names))
+    const hosts = new Set([...proxyHosts(proxy, names), ...fixedPortTokenHosts(control.store, proxy, hostAddresses())])
     const reason = (await refusalOfLogin(plane, login, hosts, Date.now())) ?? (await this.#refusalOfRole(proxy, login))
     await barrier?.()
     return reason

@@ -23,6 +23,10 @@ export interface JoinRequest {
   readonly etcdVersion?: string
   /** Whether it can follow the region's preset for failure detection. Missing in earlier versions. */
   readonly hasPresets?: boolean
+  /** Whether it can reach hosts with DNS names. Missing in earlier versions. */
+  readonly hasDnsNames?: boolean
+  /** Whether it takes the place of an unresponsive host with the same address. */
+  readonly replaces?: boolean
   /** @see NodeStatus.recordFormat */
   readonly recordFormat?: number
   /** Missing if it has no backup store, and in earlier versions. */
@@ -72,6 +76,8 @@ export interface HostCommandTypes {
   join: { argument: JoinRequest; result: JoinAnswer }
   /** Answers when a new host is in use, and the managers are as they should be. */
   joined: { argument: { readonly host: string }; result: null }
+  /** Responds when the host on which it was given has caught up after its start. */
+  catchUp: { argument: Record<string, never>; result: null }
   /** Answers when nothing is left on the host, or at once when the draining is cancelled. */
   drainHost: { argument: { readonly host: string; readonly isCancelled: boolean }; result: string }
   /** Answers when the writers of a host have failed over, as far as they have an available reader on another host. */

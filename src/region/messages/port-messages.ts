@@ -3,9 +3,10 @@ import type { EndpointType } from '../../gateway/endpoint-name.ts'
 import type { Binding, FixedPort } from '../../gateway/fixed-port.ts'
 
 export interface PortEndpoint {
+  /** The name of the cluster, or of the proxy. */
   readonly cluster: string
-  readonly type: EndpointType
-  /** The name of the custom endpoint or the instance; otherwise that of the cluster. */
+  readonly type: EndpointType | 'proxy'
+  /** The name of the custom endpoint, the instance or the proxy's endpoint; otherwise that of the cluster. */
   readonly endpoint: string
 }
 

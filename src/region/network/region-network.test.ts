@@ -61,7 +61,13 @@ function start(context: TestContext) {
       hosts: { seen: () => seen, onChange: () => {} },
       past: { instancesOf: () => [] },
     }
-    const network = new RegionNetwork({ ...sources, hasRelays: true, onChange: () => {}, say: () => {} })
+    const network = new RegionNetwork({
+      ...sources,
+      hasRelays: true,
+      ipAddressOf: ({ address }) => address,
+      onChange: () => {},
+      say: () => {},
+    })
     context.after(() => network.stop())
     network.start(null)
     return network

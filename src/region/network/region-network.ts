@@ -5,7 +5,7 @@ import type { WatchedClusters } from '../../cluster/decisions/watched-clusters.t
 import { LOGIN_SERVER_HOST } from '../../engine/logins/login-server-address.ts'
 import { Broadcast } from '../../host/broadcast.ts'
 import type { Machines } from '../../host/machines.ts'
-import { etcdClientPort, etcdPeerPort } from '../../host/peers/machine.ts'
+import { etcdClientPort, etcdPeerPort, type Machine } from '../../host/peers/machine.ts'
 import { canonicalAddress } from '../../network/addresses.ts'
 import { reaches } from '../../network/reachability.ts'
 import {
@@ -34,6 +34,7 @@ export interface RegionNetworkOptions extends MemberSources {
   readonly hosts: MemberSources['hosts'] & { onChange(listener: (instance: string) => void): void }
   readonly machines: Machines
   readonly hasRelays: boolean
+  readonly ipAddressOf: (machine: Machine) => string | undefined
   /** Called after each change of the table. */
   readonly onChange: () => void
   readonly say: (line: string) => void
@@ -157,8 +158,11 @@ export class RegionNetwork {
     const link = linkSettings(control.store.database)?.listen
     return machines.list().flatMap((machine): HostNetwork[] => {
       const { name } = machine
-      const address = canonicalAddress(machine.address)
+      const known = this.#options.ipAddressOf(machine)
       const listeners = [...this.#api]
+      // The name of a host that is joining may not have resolved yet.
+      if (known === undefined) return [{ name, origin: 'records', addresses: [], listeners }]
+      const address = canonicalAddress(known)
       if (link)
         listeners.push({
           address: hasRelays ? address : canonicalAddress(link.address),

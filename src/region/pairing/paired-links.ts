@@ -1,8 +1,10 @@
 /** The links of a region: it keeps their thread in line with the records, and sends and answers requests. */
+
 import { rmSync } from 'node:fs'
 import type { DatabaseSync } from 'node:sqlite'
 import { isDeepStrictEqual } from 'node:util'
 import { type Home, keptLogFolder } from '../../host/home/home.ts'
+import { ipAddressOf } from '../../host/peers/host-addresses.ts'
 import type { KeptChannel } from '../../link/connection/kept-channel.ts'
 import { LinkError, notPaired } from '../../link/interface/link-error.ts'
 import { isFullPair, type PairedRegion, parsePairedRegion } from '../../link/interface/paired-region.ts'
@@ -167,7 +169,8 @@ export class PairedLinks implements RegionLinks {
     const credentials = this.identity.credentials(settings)
     const sessions = this.#sessionRoutes()
     const etcd = this.etcd.routes()
-    const configuration = { credentials, listen, regions, sessions, etcd, clusters: this.#shipments.clusters() }
+    const bound = { ...listen, address: ipAddressOf(this.#options.home, listen) ?? listen.address }
+    const configuration = { credentials, listen: bound, regions, sessions, etcd, clusters: this.#shipments.clusters() }
     await this.#options.barrier?.()
     this.#thread ??= await this.#createThread()
     await this.#thread.configure(configuration)

@@ -5,7 +5,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { Broadcast } from '../../host/broadcast.ts'
 import type { Machines } from '../../host/machines.ts'
-import type { CopyCount } from '../../protocol/group.ts'
+import type { CopyCount, Member } from '../../protocol/group.ts'
 import { SerialQueue } from '../../system/time/serial-queue.ts'
 import { UserError } from '../../system/user-error.ts'
 import { waitUntilCaughtUp } from '../../volume/fleet/catch-up.ts'
@@ -50,6 +50,7 @@ export class RegionStorage {
   readonly #applying = new SerialQueue()
   /** Undefined until the nodes have been checked. */
   #unready: readonly UnreadyCopy[] | undefined
+  #surveys = 0
   #lossWarning: string | null = null
   #hasAbsentCopies = false
 
@@ -105,6 +106,7 @@ export class RegionStorage {
     await this.#apply()
     const byMachine = machines.list().length > 1 ? await this.byMachine(unready) : []
     this.#lossWarning = lossWarning(byMachine, unready ?? [])
+    if (unready !== this.#unready) this.#surveys++
     this.#unready = unready
     this.#hasAbsentCopies = byMachine.some(({ machine, copies }) => copies > 0 && machines.isSilent(machine))
     await completePendingDrops(fleet.dependencies)
@@ -129,6 +131,28 @@ export class RegionStorage {
   get lossWarning(): string | null {
     const isUnchecked = this.#unready === undefined && this.#options.machines.list().length > 1
     return isUnchecked ? 'the storage copies have not been checked yet' : this.#lossWarning
+  }
+
+  /** Counts the checks of the nodes that `maintain` has got. */
+  get surveys(): number {
+    return this.#surveys
+  }
+
+  /** Says why a machine's copies cannot stand in for those of another zone yet, as of the last `maintain`; undefined if they can. */
+  async catchUpProblem(name: string): Promise<string | undefined> {
+    const { registry, fleet, machines } = this.#options
+    const own = this.zones.status().filter(({ machine }) => machine === name)
+    if (own.some(({ state }) => state !== 'running')) return 'storage nodes are starting'
+    // A host with a full disk must still serve the clients that would free some space.
+    if (machines.list().length === 1) return undefined
+    const { zone, state } = machines.list().find((each) => each.name === name) ?? {}
+    const inZone = new Set(machines.list().flatMap((each) => (each.zone === zone ? each.name : [])))
+    const nodes = (await listNodes(registry)).filter((each) => each.state === 'ready' && inZone.has(machineOf(each)))
+    const isPlaced = (member: Member) => member.zone !== zone || nodes.some(({ node }) => node === member.node)
+    const groups = this.#copies === 1 || state !== 'active' ? [] : await fleet.membership.records.memberships()
+    if (groups.some(({ config }) => !config.members.every(isPlaced))) return 'storage copies are moving to this host'
+    const isBehind = this.#unready?.some(({ member }) => own.some(({ id }) => id === member.node))
+    return isBehind ? 'storage copies are catching up' : undefined
   }
 
   /** Whether a silent machine has copies, as of the last `maintain`. */

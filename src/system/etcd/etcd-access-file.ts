@@ -1,6 +1,7 @@
 /** The file that tells every process of a host where etcd is, and which credentials to use. */
 import { readFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
+import { knownAddressesFile, knownLookup } from '../network/known-addresses.ts'
 import { fields, flag, list, parseJson, text } from '../text/json-fields.ts'
 import type { EtcdAccess } from './etcd-connection.ts'
 
@@ -41,5 +42,8 @@ export const etcdAccessOf = (settings: () => EtcdAccessFile): EtcdAccess => ({
   },
 })
 
-/** Follows changes of the file. */
-export const etcdAccessFrom = (path: string): EtcdAccess => etcdAccessOf(() => readEtcdAccessFile(path))
+/** Follows changes of the file, and of the known addresses beside it. */
+export const etcdAccessFrom = (path: string): EtcdAccess => ({
+  ...etcdAccessOf(() => readEtcdAccessFile(path)),
+  lookup: knownLookup(knownAddressesFile(dirname(path))),
+})

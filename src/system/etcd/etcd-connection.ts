@@ -4,7 +4,7 @@
  */
 import type { Agent, ClientRequest } from 'node:http'
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https'
-import type { Socket } from 'node:net'
+import type { LookupFunction, Socket } from 'node:net'
 import { setTimeout as pause } from 'node:timers/promises'
 import { CodedError } from '../coded-error.ts'
 
@@ -33,6 +33,8 @@ export interface EtcdAccess {
   endpoints(): readonly string[]
   /** PEM. Called again after a failure, so that renewed certificates are used. */
   credentials(): { readonly certificate: string; readonly key: string; readonly authorityCertificate: string }
+  /** Resolves the names in the URLs. Default: DNS. */
+  readonly lookup?: LookupFunction
 }
 
 /** Access over connections that are already authenticated and encrypted. All members but the first are far away. */
@@ -268,7 +270,7 @@ export class EtcdConnection {
     return this.#agents.getOrInsertComputed(endpoint, () => {
       if ('connect' in access) return tunnelAgent(() => access.connect(endpoint))
       const { certificate: cert, key, authorityCertificate: ca } = access.credentials()
-      return new TlsAgent({ ...POOL, cert, key, ca })
+      return new TlsAgent({ ...POOL, cert, key, ca, lookup: access.lookup })
     })
   }
 
