@@ -1,0 +1,45 @@
+{{- $clusters := list }}
+{{- range .Values.clusters }}
+{{- $defaults := dict "engine" "postgres" "readers" (ternary 1 0 (gt (int $.Values.hosts) 1)) }}
+{{- range $key, $value := . }}{{ $_ := set $defaults $key $value }}{{ end }}
+{{- $clusters = append $clusters $defaults }}
+{{- end }}
+apiVersion: v1
+kind: ConfigMap
+metadata: {{- include "borealis.metadata" (list . "-values") | nindent 2 }}
+data:
+  hosts: {{ .Values.hosts | quote }}
+  clusters: {{ toJson $clusters | quote }}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  {{- include "borealis.metadata" (list . "") | nindent 2 }}
+  annotations: {{ toJson .Values.serviceAccount.annotations }}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata: {{- include "borealis.metadata" (list . "") | nindent 2 }}
+rules:
+  # Their names follow those of the clusters.
+  - apiGroups: ['']
+    resources: [services, secrets]
+    verbs: [get, list, create, update, delete]
+  - apiGroups: ['']
+    resources: [configmaps]
+    verbs: [create]
+  - apiGroups: ['']
+    resources: [configmaps]
+    resourceNames: [{{ .Release.Name }}-values]
+    verbs: [get]
+  - apiGroups: ['']
+    resources: [configmaps]
+    resourceNames: [{{ .Release.Name }}-region]
+    verbs: [get, update]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata: {{- include "borealis.metadata" (list . "") | nindent 2 }}
+roleRef: { apiGroup: rbac.authorization.k8s.io, kind: Role, name: {{ .Release.Name }} }
+subjects:
+  - { kind: ServiceAccount, name: {{ .Release.Name }}, namespace: {{ .Release.Namespace | quote }} }
