@@ -18,7 +18,7 @@ export function appSecret(release: Release, cluster: ClusterRecord, authorities:
   if (isDsql(cluster)) return parts
   const login = { port, user, password, database }
   const uris = (prefix: string, name: string) => ({
-    [`${prefix}uri`]: client.url({ ...login, host: name }),
+    [`${prefix}uri`]: client.url({ ...login, host: name, authorityCertificate: authorities }),
     [`${prefix}jdbc-uri`]: client.jdbcUrl({ ...login, host: name }),
   })
   return {

@@ -22,8 +22,9 @@ export const MYSQL_CLIENT: ClientProgram = {
     const server = `${login}@${host}:${port}/${encodeURIComponent(database)}`
     // Without TLS, caching_sha2_password encrypts the password with a key that the server sends.
     if (isTrusted) return `mysql://${server}?allowPublicKeyRetrieval=true`
-    if (authorityFile === undefined) return `mysql://${server}`
-    if (format === 'sqlalchemy') return `mysql+pymysql://${server}?ssl_ca=${encodeURIComponent(authorityFile)}`
+    if ((authorityFile ?? authorityCertificate) === undefined) return `mysql://${server}`
+    if (format === 'sqlalchemy' && authorityFile !== undefined)
+      return `mysql+pymysql://${server}?ssl_ca=${encodeURIComponent(authorityFile)}`
     // mysql2 uses TLS only on request, and has no option that names a file.
     const ssl = { ca: authorityCertificate, verifyIdentity: true }
     return `mysql://${server}?ssl=${encodeURIComponent(JSON.stringify(ssl))}`

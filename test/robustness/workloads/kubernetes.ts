@@ -1,0 +1,211 @@
+/** Applications of a Helm release (docs/operate/kubernetes.md). */
+import assert from 'node:assert/strict'
+import { inRescueMode, loseDisks, untilFailed } from '../faults/kubernetes.ts'
+import { Ledger } from '../ledger.ts'
+import {
+  CLUSTERS,
+  IMAGE,
+  isReady,
+  type KubernetesRelease,
+  type ReleaseWorkload,
+} from '../topologies/kubernetes-release.ts'
+
+/** One client of each engine commits through the Service `NAME-rw`. */
+export const commits: ReleaseWorkload = (release, resources) => {
+  const ledgers = CLUSTERS.map((cluster) => resources.use(new Ledger(() => release.connect(cluster), { pauseMs: 50 })))
+  const progress = () => Promise.all(ledgers.map((ledger) => ledger.commits(10)))
+  return {
+    async start() {
+      for (const cluster of CLUSTERS) await release.sql(cluster, 'CREATE TABLE ledger (id int)')
+      for (const ledger of ledgers) ledger.run()
+      await progress()
+    },
+    async across(inject, test) {
+      for (const ledger of ledgers) ledger.longestGapMs = 0
+      const { pauseMsMax = Number.POSITIVE_INFINITY, heal } = await inject()
+      // A failover must not need the fault to end.
+      if (Number.isFinite(pauseMsMax)) await progress()
+      await heal()
+      await progress()
+      const gaps = ledgers.map(({ longestGapMs }) => longestGapMs)
+      test.diagnostic(
+        `longest time without a commit, in ms: ${CLUSTERS.map((name, i) => `${name} ${gaps[i]}`).join(', ')}`,
+      )
+      for (const ledger of ledgers) await ledger.check()
+      assert(Math.max(...gaps) <= pauseMsMax, `writes paused for ${gaps.join(' and ')} ms`)
+    },
+    async finish() {
+      for (const cluster of CLUSTERS) await release.borealis('db-0', 'volume', 'check', cluster)
+    },
+    history: () => ledgers,
+  }
+}
+
+/** The pod of the manual. */
+async function queryFromPod(release: KubernetesRelease, statement: string): Promise<string> {
+  const env = [
+    { name: 'DATABASE_URL', valueFrom: { secretKeyRef: { name: 'shop-app', key: 'uri' } } },
+    { name: 'PGSSLMODE', value: 'verify-full' },
+    { name: 'PGSSLROOTCERT', value: '/database/ca.crt' },
+  ]
+  const container = {
+    name: 'psql',
+    image: IMAGE,
+    imagePullPolicy: 'Never',
+    command: ['psql', '$(DATABASE_URL)', '-Atc', statement],
+  }
+  await release.apply({
+    ...{ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'first-query' } },
+    spec: {
+      restartPolicy: 'Never',
+      containers: [{ ...container, env, volumeMounts: [{ name: 'database', mountPath: '/database' }] }],
+      volumes: [{ name: 'database', secret: { secretName: 'shop-app', items: [{ key: 'ca.crt', path: 'ca.crt' }] } }],
+    },
+  })
+  await release.until('psql has ended', async () =>
+    /Succeeded|Failed/.test((await release.get('pod', 'first-query')).status.phase),
+  )
+  return release.kubectl('logs', 'first-query')
+}
+
+const untilProblem = (release: KubernetesRelease, problem: RegExp) =>
+  release.until(`${problem}`, async () => problem.test((await release.get('configmap', 'db-region')).data.problems))
+
+/** The Services lead to the right instances, and the Secrets stay the same. */
+export const connections: ReleaseWorkload = (release) => ({
+  checks: {
+    async 'psql in another pod connects with the Secret and verify-full'() {
+      assert.equal(await queryFromPod(release, 'SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()'), 't')
+    },
+    async "the API's certificate has the name of its Service"() {
+      const script = "fetch('https://db.default.svc:8200/metrics').then(({ status }) => console.log(status))"
+      const trusting = ['env', 'NODE_EXTRA_CA_CERTS=/var/lib/borealis/authority.crt', 'node', '-e', script]
+      assert.equal(await release.kubectl('exec', 'db-0', '--', ...trusting), '200')
+    },
+    async "engines are in their container's cgroup, and do not see its token"() {
+      const { instances } = await release.status()
+      const { enginePid } = instances.find(({ cluster, role }) => cluster === 'shop' && role === 'writer')!
+      const pod = release.values.hosts > 1 ? await release.podOfWriter('shop') : 'db-0'
+      const inPod = (...command: string[]) => release.kubectl('exec', pod, '--', ...command)
+      assert.equal(await inPod('cat', `/proc/${enginePid}/cgroup`), await inPod('cat', '/proc/1/cgroup'))
+      for (const path of ['run/secrets/kubernetes.io/serviceaccount/token', 'run/borealis-key/root.key']) {
+        await inPod('stat', `/proc/1/root/${path}`)
+        await assert.rejects(inPod('stat', `/proc/${enginePid}/root/${path}`), /No such file/)
+      }
+    },
+    async 'a proxy gets a Service'() {
+      await release.borealis('db-0', 'proxy', 'create', 'shop')
+      assert.deepEqual(await release.sql('shop', 'SELECT 1', 'shop-proxy'), [1])
+      await release.borealis('db-0', 'proxy', 'delete', 'shop')
+      await release.until('the Service is gone', async () => !(await release.get('service', 'shop-proxy')))
+    },
+  },
+  async across(inject) {
+    const before = await release.secret('shop-app')
+    await (await inject()).heal()
+    assert.deepEqual(await release.secret('shop-app'), before)
+    const { instances } = await release.status()
+    const hasReaders = instances.some(({ role }) => role === 'reader')
+    assert.deepEqual(await release.sql('shop', 'SELECT pg_is_in_recovery()', 'shop-ro'), [hasReaders])
+    assert.deepEqual(await release.sql('blog', 'SELECT @@innodb_read_only', 'blog-ro'), [Number(hasReaders)])
+  },
+})
+
+/** The controller follows the commands and the values. */
+export const lifecycle: ReleaseWorkload = (release) => {
+  const borealis = (...args: string[]) => release.borealis('db-0', ...args)
+  return {
+    checks: {
+      async 'a restored cluster takes the Services of the damaged one in a swap, and keeps none after its deletion'() {
+        await borealis('cluster', 'create', 'notes', '--readers', '0')
+        await release.sql('notes', 'CREATE TABLE kept AS SELECT 7')
+        await borealis('cluster', 'clone', 'notes', 'restored')
+        await release.sql('notes', 'DROP TABLE kept')
+        assert.deepEqual(await release.sql('restored', 'TABLE kept'), [7])
+        const { spec } = await release.get('service', 'notes-rw')
+        await borealis('cluster', 'swap', 'notes', 'restored')
+        assert.deepEqual(await release.sql('notes', 'TABLE kept'), [7])
+        assert.deepEqual((await release.get('service', 'notes-rw')).spec, spec)
+        for (const name of ['restored', 'notes']) await borealis('cluster', 'delete', name)
+        const isGone = async () =>
+          !/notes|restored/.test((await release.kubectl('get', 'services,secrets')) + (await borealis('port', 'list')))
+        await release.until('Services, Secrets and ports are gone', isGone)
+      },
+      async "the values add and remove readers, delete no cluster, and take over no one else's Service"() {
+        const foreign = {
+          apiVersion: 'v1',
+          kind: 'Service',
+          metadata: { name: 'extra-ro' },
+          spec: { ports: [{ port: 1 }] },
+        }
+        await release.apply(foreign)
+        const extra = { name: 'extra', readers: 0 }
+        const hasInstances = (count: number) =>
+          release.until(
+            `${count} instances`,
+            async () =>
+              (await release.status()).instances.filter(({ cluster }) => cluster === 'extra').length === count,
+          )
+        release.values.clusters.push(extra)
+        for (const readers of [1, 0]) {
+          extra.readers = readers
+          await release.helm()
+          await hasInstances(1 + readers)
+        }
+        await untilProblem(release, /there is no Service extra-ro, as another one has that name/)
+        assert.deepEqual((await release.get('service', 'extra-ro')).spec.ports[0].port, 1)
+        await borealis('cluster', 'delete', 'extra')
+        await untilProblem(release, /cluster extra: it was deleted or renamed/)
+        release.values.clusters.pop()
+        await release.helm()
+        await untilProblem(release, /^$/)
+      },
+      async 'a pod becomes ready although a cluster is stopped'() {
+        await borealis('cluster', 'stop', 'shop')
+        await release.kubectl('delete', 'pod', 'db-0')
+        await release.until('it is ready', async () => (await release.pods()).some(isReady))
+        await borealis('cluster', 'start', 'shop')
+        await release.recovered()
+      },
+      async 'a pod without /dev/fuse fails with the reason'() {
+        const withoutDevice = [
+          '--set=fuse.resource=ephemeral-storage',
+          '--set=resources.limits.ephemeral-storage=1Gi',
+          '--set=clusters=null',
+        ]
+        await release.node.run([
+          'helm',
+          'install',
+          'bare',
+          '/checkout/deploy/helm/borealis',
+          '--values=/values.json',
+          ...withoutDevice,
+        ])
+        assert.match(
+          await untilFailed(release, 'bare-0'),
+          /this pod cannot mount volumes, for which it needs the device \/dev\/fuse/,
+        )
+        await release.node.run(['helm', 'uninstall', 'bare'])
+      },
+    },
+    across: async (inject) => (await inject()).heal(),
+  }
+}
+
+/** After the other workloads have finished, two disks are lost. The last commits may go with them. */
+export const lastHost: ReleaseWorkload = (release) => ({
+  start: () => release.sql('shop', 'CREATE TABLE early AS SELECT 7'),
+  across: async (inject) => (await inject()).heal(),
+  async finish() {
+    const lost = (await release.status()).machines.filter(({ address }) => !address.startsWith('db-2.'))
+    await loseDisks(release, 'db-0', 'db-1')
+    assert.match(
+      await untilFailed(release, 'db-0'),
+      /no majority of the hosts has admitted it.*host recover.*region restore/,
+    )
+    assert(!(await release.pods()).some(isReady))
+    await inRescueMode(release, 'db-2', 'host', 'recover', '--hosts-off', lost.map(({ name }) => name).join())
+    await release.recovered()
+    assert.deepEqual(await release.sql('shop', 'TABLE early'), [7])
+  },
+})
