@@ -27,7 +27,7 @@ services:
     command: [10.77.0.12, b]
     networks: { hosts: { ipv4_address: 10.77.0.12 } }
     ports: ['127.0.0.1:5432:5432']
-    volumes: [host-2:/var/lib/borealis, invitation:/invitation:ro, ./start-host.sh:/start-host.sh:ro]
+    volumes: [host-2:/var/lib/borealis, invitation:/invitation, ./start-host.sh:/start-host.sh:ro]
   host-3:
     <<: *host
     command: [10.77.0.13, c]
@@ -35,7 +35,7 @@ services:
     depends_on: { host-2: { condition: service_healthy } }
     networks: { hosts: { ipv4_address: 10.77.0.13 } }
     ports: ['127.0.0.1:5433:5432']
-    volumes: [host-3:/var/lib/borealis, invitation:/invitation:ro, ./start-host.sh:/start-host.sh:ro]
+    volumes: [host-3:/var/lib/borealis, invitation:/invitation, ./start-host.sh:/start-host.sh:ro]
 
 networks:
   hosts:

@@ -1,24 +1,44 @@
 #!/bin/sh
-# Starts a host of compose.yaml: start-host.sh ADDRESS ZONE [OPTIONS OF up]. The host of zone a invites the others.
+# Starts a host of compose.yaml: start-host.sh ADDRESS ZONE [OPTIONS OF up]
+# The host of zone a founds the region, once. After that, a host with an empty home only joins, in place of its former self.
 set -eu
 address=$1 zone=$2
 shift 2
 membership=${BOREALIS_HOME:-/var/lib/borealis}/region/peers/membership.json
-token=${INVITATION_FOLDER:-/invitation}/token
+shared=${INVITATION_FOLDER:-/invitation}
+token=$shared/token founded=$shared/founded
 
+# Keeps a fresh token in the shared directory while a host is missing, for as long as this host runs.
 invite() {
   umask 077
-  until borealis psql demo -c 'SELECT 1' >/dev/null 2>&1; do sleep 2; done
-  until borealis host invite --address "$address" >"$token.new"; do sleep 2; done
-  mv "$token.new" "$token"
+  while sleep 5 && kill -0 $$ 2>/dev/null; do
+    if [ -f "$membership" ]; then touch "$founded"; else borealis psql demo -c 'SELECT 1' >/dev/null 2>&1 || continue; fi
+    hosts=$(borealis host list --json 2>/dev/null) || continue
+    if [ "$(echo "$hosts" | grep -c '"state": "active"')" -ge 3 ]; then
+      rm -f "$token"
+    elif borealis host invite --address "$address" >"$token.$zone" 2>/dev/null; then
+      touch "$founded" && mv "$token.$zone" "$token"
+    fi
+  done
 }
 
-if [ "$zone" = a ]; then
-  grep -qs '"zone": "c"' "$membership" || invite &
-else
-  trap 'exit 0' TERM
-  until [ -f "$membership" ]; do
-    [ -f "$token" ] && borealis host join - --address "$address" --zone "$zone" --no-start <"$token" || sleep 2
+join() {
+  [ -f "$token" ] && borealis host join - --address "$address" --zone "$zone" --replace --no-start <"$token"
+}
+
+trap 'exit 0' TERM
+# Earlier versions left only the token.
+if [ "$zone" != a ] || [ -f "$founded" ] || [ -f "$token" ]; then
+  deadline=
+  until [ -f "$membership" ] || join; do
+    [ ! -f "$founded" ] || : "${deadline:=$(($(date +%s) + ${JOIN_SECONDS:-120}))}"
+    if [ -n "$deadline" ] && [ "$(date +%s)" -gt "$deadline" ]; then
+      echo 'this home is empty, and no majority of the hosts has admitted it: use borealis host recover on a host that has' \
+        "its data, or else borealis region restore, and delete $founded and $token" >&2
+      exit 1
+    fi
+    sleep 2
   done
 fi
+invite &
 exec borealis up --listen "$address:5432" "$@"

@@ -21,7 +21,7 @@ const ALLOWED_SKIPS: Readonly<Record<string, readonly RegExp[]>> = {
   'containers often have no loop devices': [/\blosetup\b|\bloop device/],
   'containers may not create cgroups or change settings of the kernel': [
     /\/serverless\/.*\bcgroups?\b/,
-    /\(the setting cannot be changed\)$/,
+    /\((the setting cannot be changed|the test node needs cgroup v1)\)$/,
   ],
   'the machine is too small': [
     /\(the machine (is not larger than the smallest class|has too little memory for 2 ACUs)\)$/,

@@ -15,9 +15,10 @@ function checkout(changes = CHANGES) {
   const folder = mkdtempDisposableSync(join(tmpdir(), 'borealis-release-'))
   const git = (...args: string[]) => execFileSync('git', args, { cwd: folder.path, encoding: 'utf8' })
   const write = (name: string, text: string) => writeFileSync(join(folder.path, name), text)
-  for (const name of ['test/fixtures', dirname(RELEASE_PROGRESS)])
+  for (const name of ['test/fixtures', 'deploy/helm/borealis', dirname(RELEASE_PROGRESS)])
     mkdirSync(join(folder.path, name), { recursive: true })
   write('CHANGELOG.md', changes)
+  write('deploy/helm/borealis/Chart.yaml', 'apiVersion: v2\nversion: 0.9.0\nappVersion: 0.9.0\n')
   write('package.json', '{"version":"0.9.0"}')
   write('package-lock.json', '{"version":"0.9.0","packages":{"":{"version":"0.9.0"},"pg":{"version":"0.9.0"}}}')
   git('init', '--quiet')
@@ -47,6 +48,10 @@ describe('preparing a release', () => {
     await project.release('0.10.0')
     assert.equal(project.read('CHANGELOG.md'), CHANGES.replace('- New', '## 0.10.0 (2027-01-02)\n\n- New'))
     assert.equal(JSON.parse(project.read('package.json')).version, '0.10.0')
+    assert.equal(
+      project.read('deploy/helm/borealis/Chart.yaml'),
+      'apiVersion: v2\nversion: 0.10.0\nappVersion: 0.10.0\n',
+    )
     assert.deepEqual(project.read('package-lock.json').match(/0\.\d+\.0/g), ['0.10.0', '0.10.0', '0.9.0'])
     assert.equal(project.read('test/fixtures/home-and-store-0.10.0.tar.zst'), 'home')
   })

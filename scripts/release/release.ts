@@ -19,7 +19,7 @@ export interface ReleaseSteps {
 
 const VERSION = /^(?:0|[1-9]\d{0,5})(?:\.(?:0|[1-9]\d{0,5})){2}$/
 const UNRELEASED = /^## Unreleased\n(.*?)(?=^## |$(?!\n))/ms
-const CHANGED_FILES = ['package.json', 'package-lock.json', 'CHANGELOG.md']
+const CHANGED_FILES = ['package.json', 'package-lock.json', 'CHANGELOG.md', 'deploy/helm/borealis/Chart.yaml']
 
 /** These only say where files are. Other variables can shorten tests, or change what they test. */
 const PLACES = /^BOREALIS_(HOME|CACHE|SUITES|PG_REGRESS|PJDFSTEST)$/
@@ -31,7 +31,7 @@ export function refuseTestSettings(environment: NodeJS.ProcessEnv): void {
 
 /** @returns the new content of `CHANGED_FILES` */
 function releasedTexts(root: string, version: string, date: string): string[] {
-  const [manifestText = '', lockText = '', changes = ''] = CHANGED_FILES.map((name) =>
+  const [manifestText = '', lockText = '', changes = '', chart = ''] = CHANGED_FILES.map((name) =>
     readFileSync(join(root, name), 'utf8'),
   )
   const [manifest, lock] = [JSON.parse(manifestText), JSON.parse(lockText)]
@@ -43,6 +43,7 @@ function releasedTexts(root: string, version: string, date: string): string[] {
   return [
     ...[manifest, lock].map((each) => `${JSON.stringify(each, undefined, 2)}\n`),
     changes.replace(/^## Unreleased\n/m, `## Unreleased\n\n## ${version} (${date})\n`),
+    chart.replace(/^(version|appVersion): .*/gm, `$1: ${version}`),
   ]
 }
 

@@ -1,9 +1,11 @@
 /** `borealis kubernetes`: the commands of the Helm chart's containers. */
+import { existsSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import { createHome, type Home } from '../../host/home/home.ts'
 import { mountingCommand } from '../../host/home/mount-check.ts'
 import { parseToken } from '../../host/peers/invitation.ts'
 import { PEER_PORT } from '../../host/peers/machine.ts'
+import { readMembership } from '../../host/peers/membership.ts'
 import { configuredRelease, objectNames } from '../../kubernetes/release.ts'
 import { ZONES } from '../../region/storage/storage-layout.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
@@ -24,23 +26,25 @@ async function found(home: Home, hosts: number): Promise<void> {
   await writeCopyCount(registry, hosts > 1 ? 6 : 1).finally(() => registry.close())
 }
 
+async function join(home: Home, token: string, address: string, ordinal: number): Promise<void> {
+  const place = { address, port: PEER_PORT, zone: ZONES[ordinal] ?? null, replaces: true }
+  const { membership } = await (await import('./host-join.ts')).joinRegion(home, parseToken(token), place)
+  print(`this pod joins the region as ${membership.self}`)
+}
+
 async function host(home: Home, { values }: Input['host']): Promise<void> {
   const [release, rootKeyFile] = [configuredRelease(), process.env.BOREALIS_ROOT_KEY]
   if (release === undefined || !rootKeyFile)
     throw new UserError('this command needs BOREALIS_KUBERNETES and BOREALIS_ROOT_KEY, which the Helm chart sets')
-  const { PodStart } = await import('../../kubernetes/pod-start.ts')
-  const start = new PodStart({
-    ...{ home, release, rootKeyFile, say: print },
-    rootKeySecret: values['root-key-secret'] ?? objectNames(release).rootKey,
-    found: (hosts) => found(home, hosts),
-    join: async (token, address, ordinal) => {
-      const place = { address, port: PEER_PORT, zone: ZONES[ordinal] ?? null, replaces: true }
-      const { membership } = await (await import('./host-join.ts')).joinRegion(home, parseToken(token), place)
-      print(`this pod joins the region as ${membership.self}`)
-    },
-  })
+  const rootKeySecret = values['root-key-secret'] ?? objectNames(release).rootKey
+  const loadStart = async () =>
+    new (await import('../../kubernetes/pod-start.ts')).PodStart({
+      ...{ home, release, rootKeyFile, rootKeySecret, say: print },
+      found: (hosts) => found(home, hosts),
+      join: (...place) => join(home, ...place),
+    })
   if (values.rescue) {
-    await start.prepareRescue()
+    await (await loadStart()).prepareRescue()
     print('this pod is in rescue mode, and starts nothing')
     for (;;) await pause(DAY_MS)
   }
@@ -49,7 +53,8 @@ async function host(home: Home, { values }: Input['host']): Promise<void> {
     const needs = "the device /dev/fuse and the capability SYS_ADMIN, without AppArmor's default profile"
     throw new UserError(`this pod cannot mount volumes, for which it needs ${needs}: ${messageOf(cause)}`, { cause })
   })
-  await start.prepare()
+  // A host that has crashed returns without loading Kubernetes' client, which takes a second.
+  if (readMembership(home) === undefined || !existsSync(rootKeyFile)) await (await loadStart()).prepare()
   await untilPrinted()
   // This frees Kubernetes' client, and a host that restarts itself repeats only `up`.
   process.execve?.(

@@ -6,6 +6,7 @@ import { until } from '../../../test/support/harness/waiting.ts'
 import { fixedPorts, type PortTarget, putFixedPort } from '../../records/clusters/fixed-port-records.ts'
 import { EndpointPublisher } from '../reconcile/endpoint-publisher.ts'
 import type { PublishedEndpoint } from './endpoint-admission.ts'
+import { fixedPortTokenHosts } from './port-endpoints.ts'
 
 it('fixed ports stay with their endpoints, and keep clusters from their numbers', async (context) => {
   await using region = await FakeRegion.start({ writesData: false })
@@ -50,4 +51,21 @@ it('fixed ports stay with their endpoints, and keep clusters from their numbers'
   control.stopCluster('shop')
   await until('stopped', () => latest.startsWith('6001 writer shop stopped'))
   await region.settled()
+})
+
+it("a token is valid at the engine's usual port only for a name that no other cluster has", async () => {
+  await using region = await FakeRegion.start({ writesData: false })
+  const { store } = region
+  for (const [i, name] of ['a', 'b'].entries()) {
+    region.createCluster(name, 1)
+    const [cluster, names] = [store.cluster(name)!.resourceId, [`${name}-rw`, 'shared.example']]
+    putFixedPort(store, { port: 6001 + i, bind: 'all', healthPort: null, cluster, target: { type: 'writer' }, names })
+  }
+  await region.settled()
+  const hosts = fixedPortTokenHosts(store, store.cluster('a')!, ['10.0.0.1'])
+  assert.deepEqual(
+    hosts.filter((host) => !host.endsWith(':6001')),
+    ['a-rw:5432'],
+  )
+  assert(hosts.includes('shared.example:6001'))
 })

@@ -9,13 +9,15 @@ import { buffer, text } from 'node:stream/consumers'
 import { after, afterEach, beforeEach, describe, it } from 'node:test'
 import { connect as connectTls } from 'node:tls'
 import { pause, until } from '../../../test/support/harness/waiting.ts'
-import { authority, credentialsOf, machineAt } from '../../../test/support/hosts/machines.ts'
+import { authority, createMemberHome, credentialsOf, machineAt } from '../../../test/support/hosts/machines.ts'
 import { freePort } from '../../../test/support/storage/process-fleet.ts'
 import { chooseGroupPort } from '../../engine/mysql/group/group-port.ts'
 import { connectLocally, listenLocally } from '../../ipc/local-stream.ts'
 import { socketOf } from '../../ipc/socket.ts'
+import { recordAddresses } from '../../system/network/known-addresses.ts'
 import { createHome, type Home, homeAt } from '../home/home.ts'
 import { isFree } from '../machine/addresses.ts'
+import { ipAddressOf } from '../peers/host-addresses.ts'
 import { authorityHash, createHostAuthority } from '../peers/host-certificates.ts'
 import type { Machine } from '../peers/machine.ts'
 import {
@@ -443,5 +445,42 @@ describe('a listener', () => {
   it('gives up an address that a node of its own host has', async () => {
     configure(near, { local: [NODE] })
     await until('the socket is removed', () => !existsSync(nodeSocket(near)))
+  })
+})
+
+describe('a relay follows a host with a DNS name to another address', () => {
+  it('only when its heartbeats have ended', async () => {
+    const own = machineAt(1, '127.0.0.1', await freePort())
+    const named = machineAt(2, 'two.test', await freePort())
+    const home = createMemberHome(mkdtempSync(join(root, 'host-')), own, [own, named])
+    const membership = readMembership(home)!
+    let addresses = ['127.0.0.2']
+    const settings = { membership, credentials: readCredentials(home), routes: { nodes: [], instances: [] }, local: [] }
+    const relay = new Relay(
+      home,
+      settings,
+      () => {},
+      async () => addresses,
+    )
+    cleanups.push(() => relay.close())
+    await until('it listens', () => isOpen(own.port))
+    await serve(serviceSocket(home, 'agent'))
+    const credentials = credentialsOf(named)
+    const from = async (address: string, target: 'heartbeat' | 'agent') => {
+      const addressesFile = join(root, `${address}.json`)
+      recordAddresses(addressesFile, { [named.address]: address })
+      return keep(await connectToPeer({ ...credentials, addressesFile }, own, target, PATIENT))
+    }
+    const [heartbeat, session] = [await from('127.0.0.2', 'heartbeat'), await from('127.0.0.2', 'agent')]
+    await assert.rejects(from('127.0.0.3', 'agent'), { code: 'Forbidden' })
+    addresses = []
+    await checkEcho(await from('127.0.0.2', 'agent'))
+    addresses = ['127.0.0.3']
+    await assert.rejects(from('127.0.0.3', 'agent'), /host-2 has the address 127.0.0.2, not 127.0.0.3/)
+    heartbeat.destroy()
+    await closed(session)
+    await checkEcho(await from('127.0.0.3', 'agent'))
+    await assert.rejects(from('127.0.0.2', 'agent'), { code: 'Forbidden' })
+    assert.equal(ipAddressOf(home, named), '127.0.0.3')
   })
 })

@@ -53,6 +53,12 @@ describe('managers', () => {
     assert.equal(change([...others, manager(3, 'a', { stage: 'draining' })], 'host-3')?.machine, 'host-3')
   })
 
+  it('stay two while the replacement of a lost one joins', () => {
+    const machines = [manager(1, 'a', { stage: 'draining' }), manager(2, 'b'), manager(3, 'c')]
+    const withJoining = [...machines, machine(4, 'a', { stage: 'joining' })]
+    assert.deepEqual(settle(withJoining, ['host-1', 'host-4']).changes, ['-host-1'])
+  })
+
   it('stay while they are silent', () => {
     const machines = [manager(1, 'a'), manager(2, 'b'), manager(3, 'c'), machine(4, 'a')]
     assert.deepEqual(settle(machines, ['host-1']).changes, [])

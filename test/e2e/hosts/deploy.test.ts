@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs'
+import { closeSync, mkdirSync, openSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, it } from 'node:test'
 import { until } from '../../support/harness/waiting.ts'
@@ -32,7 +32,7 @@ describe('the files for deployments', { skip: await hostsProblem() }, async () =
   /** Has neither `HOME` nor a locale. */
   function environmentOf({ home }: RegionHost): NodeJS.ProcessEnv {
     const settings = Object.entries(home.environment).filter(([name]) => name.startsWith('BOREALIS_'))
-    const INVITATION_FOLDER = region.host(1).home.root
+    const INVITATION_FOLDER = region.host(3).home.root
     return { ...Object.fromEntries(settings), PATH: `${join(ROOT, 'bin')}:${process.env.PATH}`, INVITATION_FOLDER }
   }
 
@@ -62,17 +62,35 @@ describe('the files for deployments', { skip: await hostsProblem() }, async () =
     return (await region.host(1).machine.run(command, { env: { ...process.env, PGPASSWORD } })).trim()
   }
 
+  function startService(host: RegionHost, ...variables: readonly string[]): void {
+    const script = ['env', ...variables, 'sh', join(ROOT, 'deploy/start-host.sh')]
+    start(host, [...script, host.machine.address, ...composeCommands()[region.hosts.indexOf(host)]!, ...MEMORY])
+  }
+
+  async function loseHome(host: RegionHost): Promise<void> {
+    await stop(host)
+    for (const name of readdirSync(host.home.root))
+      if (name !== 'engines') rmSync(join(host.home.root, name), { recursive: true })
+  }
+
   it('let the services of Compose form a region, whose hosts all lead to the writer', async () => {
-    const script = ['sh', join(ROOT, 'deploy/start-host.sh')]
-    const commands = composeCommands()
-    const startService = (host: RegionHost) =>
-      start(host, [...script, host.machine.address, ...commands[region.hosts.indexOf(host)]!, ...MEMORY])
     for (const number of [1, 2]) startService(region.host(number))
     await hasHosts(2)
     startService(region.host(3))
     await hasHosts(3)
     await queryThrough(region.host(3), 'CREATE TABLE kept AS SELECT 7 AS id')
     assert.equal(await queryThrough(region.host(2), 'TABLE kept'), '7')
+  })
+
+  it('let the first service replace its former self after the loss of its home', async () => {
+    await loseHome(region.host(1))
+    startService(region.host(1))
+    const { machines } = await hasHosts(3)
+    assert.deepEqual(
+      machines.map(({ name, zone }) => `${name} ${zone}`),
+      ['host-2 b', 'host-3 c', 'host-4 a'],
+    )
+    assert.equal(await queryThrough(region.host(1), 'TABLE kept'), '7')
     await stop(region.host(2))
   })
 
@@ -89,5 +107,13 @@ describe('the files for deployments', { skip: await hostsProblem() }, async () =
     await host.statusWhen('it is back', isComplete)
     await stop(host)
     assert.match(await afterStop(), /not running/)
+  })
+
+  it('stop a service with an empty home that finds no majority', async () => {
+    const host = region.host(1)
+    await loseHome(host)
+    startService(host, 'JOIN_SECONDS=1')
+    assert.deepEqual(await once(running.get(host)!, 'exit'), [1, null])
+    assert.match(host.home.logs(), /host recover.*region restore/)
   })
 })

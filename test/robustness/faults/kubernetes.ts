@@ -1,12 +1,15 @@
 /** What Kubernetes and its operators do to the pods and disks of a release. */
 import assert from 'node:assert/strict'
+import { availableParallelism } from 'node:os'
 import type { Fault } from '../scenario.ts'
 import { type Disruption, IMAGE, isReady, type KubernetesRelease } from '../topologies/kubernetes-release.ts'
 
 type ReleaseFault = Fault<KubernetesRelease, Disruption>
 
-const PLANNED_MS_MAX = 5000
-const KILLED_MS_MAX = 15_000
+/** The limits are for two CPUs for each host and for Kubernetes. With two in all, the idle processes already take two thirds. */
+const SLOWDOWN = Math.max(1, 8 / availableParallelism())
+const PLANNED_MS_MAX = 5000 * SLOWDOWN
+const KILLED_MS_MAX = 15_000 * SLOWDOWN
 
 /** With one host, writes wait for the restart. */
 const limit = ({ values }: KubernetesRelease, pauseMsMax: number): Disruption =>

@@ -134,7 +134,9 @@ export class KubernetesRelease implements Topology {
   async until<T>(what: string, condition: () => Promise<T | undefined | false>): Promise<T> {
     let last: unknown
     const ask = async () => {
-      const result = await condition().catch((error: unknown) => void (last = error))
+      const result = await condition().catch((error: unknown) => {
+        last = error
+      })
       return result || pause(POLL_MS).then(() => undefined)
     }
     return until(what, ask, WAIT_MS_MAX, () => last)

@@ -1,5 +1,7 @@
 /** Applications of a Helm release (docs/operate/kubernetes.md). */
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { inRescueMode, loseDisks, untilFailed } from '../faults/kubernetes.ts'
 import { Ledger } from '../ledger.ts'
 import {
@@ -10,9 +12,14 @@ import {
   type ReleaseWorkload,
 } from '../topologies/kubernetes-release.ts'
 
+/** Three hosts and Kubernetes itself share the CPUs. */
+const PAUSE_MS = 200
+
 /** One client of each engine commits through the Service `NAME-rw`. */
 export const commits: ReleaseWorkload = (release, resources) => {
-  const ledgers = CLUSTERS.map((cluster) => resources.use(new Ledger(() => release.connect(cluster), { pauseMs: 50 })))
+  const ledgers = CLUSTERS.map((cluster) =>
+    resources.use(new Ledger(() => release.connect(cluster), { pauseMs: PAUSE_MS })),
+  )
   const progress = () => Promise.all(ledgers.map((ledger) => ledger.commits(10)))
   return {
     async start() {
@@ -41,27 +48,13 @@ export const commits: ReleaseWorkload = (release, resources) => {
   }
 }
 
-/** The pod of the manual. */
-async function queryFromPod(release: KubernetesRelease, statement: string): Promise<string> {
-  const env = [
-    { name: 'DATABASE_URL', valueFrom: { secretKeyRef: { name: 'shop-app', key: 'uri' } } },
-    { name: 'PGSSLMODE', value: 'verify-full' },
-    { name: 'PGSSLROOTCERT', value: '/database/ca.crt' },
-  ]
-  const container = {
-    name: 'psql',
-    image: IMAGE,
-    imagePullPolicy: 'Never',
-    command: ['psql', '$(DATABASE_URL)', '-Atc', statement],
-  }
-  await release.apply({
-    ...{ apiVersion: 'v1', kind: 'Pod', metadata: { name: 'first-query' } },
-    spec: {
-      restartPolicy: 'Never',
-      containers: [{ ...container, env, volumeMounts: [{ name: 'database', mountPath: '/database' }] }],
-      volumes: [{ name: 'database', secret: { secretName: 'shop-app', items: [{ key: 'ca.crt', path: 'ca.crt' }] } }],
-    },
-  })
+const MANUAL = join(import.meta.dirname, '../../../docs/operate/kubernetes.md')
+
+/** Runs the pod of the manual. @returns its output */
+async function runFirstQuery(release: KubernetesRelease): Promise<string> {
+  const [pod = ''] = /^apiVersion: v1\nkind: Pod\n[^`]+/m.exec(readFileSync(MANUAL, 'utf8')) ?? []
+  const image = `image: ${IMAGE}\n      imagePullPolicy: Never`
+  await release.node.run(['kubectl', 'apply', '--filename=-'], pod.replace(/image: .*/, image))
   await release.until('psql has ended', async () =>
     /Succeeded|Failed/.test((await release.get('pod', 'first-query')).status.phase),
   )
@@ -75,7 +68,7 @@ const untilProblem = (release: KubernetesRelease, problem: RegExp) =>
 export const connections: ReleaseWorkload = (release) => ({
   checks: {
     async 'psql in another pod connects with the Secret and verify-full'() {
-      assert.equal(await queryFromPod(release, 'SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()'), 't')
+      assert.equal(await runFirstQuery(release), 't')
     },
     async "the API's certificate has the name of its Service"() {
       const script = "fetch('https://db.default.svc:8200/metrics').then(({ status }) => console.log(status))"
@@ -107,7 +100,7 @@ export const connections: ReleaseWorkload = (release) => ({
     const { instances } = await release.status()
     const hasReaders = instances.some(({ role }) => role === 'reader')
     assert.deepEqual(await release.sql('shop', 'SELECT pg_is_in_recovery()', 'shop-ro'), [hasReaders])
-    assert.deepEqual(await release.sql('blog', 'SELECT @@innodb_read_only', 'blog-ro'), [Number(hasReaders)])
+    assert.deepEqual(await release.sql('blog', 'SELECT @@super_read_only', 'blog-ro'), [Number(hasReaders)])
   },
 })
 

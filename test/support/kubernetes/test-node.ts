@@ -2,7 +2,7 @@
  * A real Kubernetes of one node, with its own namespaces, root and cgroups, and no route out. It changes no setting of the machine:
  * `node-root.sh` and `node.sh` keep the kubelet and kube-proxy from that.
  */
-import { execFile, spawn } from 'node:child_process'
+import { execFile, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import {
   existsSync,
@@ -20,6 +20,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { socketFrom } from '../../../src/ipc/tcp-options.ts'
+import { whenWeEnd } from '../harness/child-processes.ts'
 import { until } from '../harness/waiting.ts'
 import { Namespace, namespaceProblem } from '../hosts/namespace.ts'
 import { missingProgram } from '../packaging/debian-root.ts'
@@ -28,6 +29,7 @@ import { installKubernetes } from './programs.ts'
 const CHECKOUT = join(import.meta.dirname, '../../..')
 const PATH = '/usr/sbin:/usr/bin:/programs/conda/bin'
 const START_MS_MAX = 180_000
+const REMOVE_SECONDS_MAX = 60
 const RUN_MS_MAX = 900_000
 const OWN_NAMESPACES = ['--mount', '--pid', '--ipc', '--cgroup']
 /** Runs the command after `--` in the cgroups before it. */
@@ -92,11 +94,19 @@ export class TestNode implements AsyncDisposable {
     const programs = await installKubernetes()
     await using resources = new AsyncDisposableStack()
     const directory = mkdtempSync(join(tmpdir(), 'borealis-kubernetes-'))
-    resources.defer(() => rmSync(directory, { recursive: true, force: true }))
     const groups = createCgroups()
-    resources.defer(() => until('the cgroups are empty', () => groups.every(removeCgroup), START_MS_MAX).then(() => {}))
-    // Closing it kills the node's first process, and with that all of its pods and mounts.
     const network = resources.adopt(await Namespace.create(), (each) => each.close())
+    const remove = (): void => {
+      // The node's first process takes all pods and mounts with it.
+      network.signal('SIGKILL')
+      for (let tries = 0; !groups.every(removeCgroup); tries++) {
+        if (tries === REMOVE_SECONDS_MAX) throw new Error(`${groups[0]} is still in use`)
+        execFileSync('sleep', ['1'])
+      }
+      rmSync(directory, { recursive: true, force: true })
+    }
+    resources.defer(remove)
+    resources.adopt(whenWeEnd(remove), (cancel) => void cancel())
     const log = join(directory, 'node.log')
     const script = ['bash', join(import.meta.dirname, 'node-root.sh'), directory, programs, CHECKOUT]
     const first = ['unshare', ...OWN_NAMESPACES, '--fork', '--kill-child', ...script]
@@ -134,7 +144,7 @@ export class TestNode implements AsyncDisposable {
   /** Connects from the node, which reaches the IP addresses of Services and pods. */
   connect(host: string, port: number): Socket {
     using _ = this.#network.visit()
-    return socketFrom('0.0.0.0').connect({ host, port })
+    return Object.assign(socketFrom('0.0.0.0'), { allowHalfOpen: false }).setNoDelay(true).connect({ host, port })
   }
 
   [Symbol.asyncDispose](): Promise<void> {
