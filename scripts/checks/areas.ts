@@ -21,7 +21,7 @@ export const AREA_SOURCES: Readonly<Record<string, readonly string[]>> = {
   dsql: ['dsql', 'region/dsql-copies'],
   filesystem: ['filesystem', 'fuse'],
   global: ['link', 'cluster/global-*', '*/{cross-region,pairing,secondaries}'],
-  hosts: ['host', 'region/{agents,hosts,managers}'],
+  hosts: ['host', 'kubernetes', 'region/{agents,hosts,managers}'],
   migration: ['*/imports', '**/migration', 'engine/postgres/write-guard'],
   monitoring: [
     '**/insights',

@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { V1ObjectMeta, V1Secret, V1Service } from '@kubernetes/client-node'
 import { engineNamed } from '../engine/engines.ts'
+import type { Owned } from '../records/accounts/owner.ts'
 import { type ClusterRecord, isDsql } from '../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../records/clusters/control-store.ts'
 import { fixedPorts } from '../records/clusters/fixed-port-records.ts'
@@ -25,8 +26,13 @@ export interface Pass {
   report(problem: string): void
 }
 
+/** Names are unique in a region, so another account could otherwise take the place of an application's database. */
+const isServed = ({ account }: Owned): boolean => account === undefined
+
 const servedClusters = (store: ControlStore): ClusterRecord[] =>
-  store.clusters().filter((each) => !each.isTemporary && each.witnessOf === undefined && each.stage !== 'deleting')
+  store
+    .clusters()
+    .filter((each) => isServed(each) && !each.isTemporary && each.witnessOf === undefined && each.stage !== 'deleting')
 
 function wantedServices(store: ControlStore): WantedService[] {
   const ofClusters = servedClusters(store).flatMap((each): WantedService[] => {
@@ -36,6 +42,7 @@ function wantedServices(store: ControlStore): WantedService[] {
   })
   const ofProxies = store
     .proxies()
+    .filter(isServed)
     .flatMap((proxy) => proxy.endpoints.map((endpoint) => ({ proxy, endpoint })))
     .toSorted((a, b) => a.endpoint.createdMs - b.endpoint.createdMs)
     .map(
@@ -75,7 +82,7 @@ async function keepServices(pass: Pass): Promise<Set<string>> {
     existing: [...listed].map(([name, each]) => ({
       name,
       isOwn: isOwn(each),
-      targetPort: Number(each.spec?.ports?.[0]?.targetPort),
+      targetPorts: (each.spec?.ports ?? []).map(({ targetPort }) => Number(targetPort)),
     })),
     ports: fixedPorts(region.store),
     reserved: new Set(region.store.clusters().flatMap(({ settings, pending }) => [settings.port, pending.port ?? 0])),
@@ -84,8 +91,9 @@ async function keepServices(pass: Pass): Promise<Set<string>> {
   const withPort = new Set<string>()
   const working = new Set<string>()
   for (const planned of services) {
-    const { name, isSet, fixedPort } = planned
-    if (!isSet && !(await attempt(`Service ${name}`, () => region.setPort(fixedPort)))) continue
+    const { name, state, fixedPort } = planned
+    const isSet = state === 'set' || (await attempt(`Service ${name}`, () => region.setPort(fixedPort)))
+    if (!isSet && state === 'missing') continue
     withPort.add(name)
     if (await attempt(`Service ${name}`, () => writeService(pass, planned, listed.get(name)))) working.add(name)
   }

@@ -1,15 +1,18 @@
-/** What the controller reads and changes in a region. `region/kubernetes-region.ts` implements it. */
+/** The parts of a region that the controller reads and changes. `region/hosts/kubernetes-region.ts` implements it. */
 
-import type { ListedCluster } from '../control/listed-clusters.ts'
+import type { Machine } from '../host/peers/machine.ts'
 import type { ClusterRecord } from '../records/clusters/cluster-records.ts'
 import type { ControlStore } from '../records/clusters/control-store.ts'
 import type { FixedPortRecord } from '../records/clusters/fixed-port-records.ts'
+import type { ListedCluster } from '../records/clusters/listed-cluster-records.ts'
 
 export interface RegionHosts {
-  readonly count: number
+  /** @see RegionRecord.authority */
+  readonly authority: string
+  readonly machines: readonly Machine[]
   /** Counts the hosts that have joined, and respond. */
   readonly working: number
-  /** Counts all hosts that the region has ever had. */
+  /** @see RegionRecord.joined */
   readonly joined: number
 }
 
@@ -24,6 +27,6 @@ export interface ControlledRegion {
   invite(): Promise<string>
   setPort(port: FixedPortRecord): Promise<void>
   removePort(port: number): Promise<void>
-  /** Creates the cluster, or changes what differs from `applied`. @throws an error for operators */
-  apply(cluster: ListedCluster, applied: ListedCluster | undefined): Promise<void>
+  /** @see applyListedCluster */
+  apply(cluster: ListedCluster, defaultReaders: number): Promise<void>
 }

@@ -6,14 +6,14 @@ import { hostname } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import type { V1ObjectMeta } from '@kubernetes/client-node'
-import type { ListedCluster } from '../control/listed-clusters.ts'
 import { INVITATION_MS } from '../host/peers/invitation.ts'
+import { appliedClusters, forgetAppliedCluster } from '../records/clusters/listed-cluster-records.ts'
 import { messageOf } from '../system/user-error.ts'
 import { keepConnections, type Pass } from './connections.ts'
 import type { ControlledRegion } from './controlled-region.ts'
 import { KubernetesError, NamespaceClient, secretData } from './namespace-client.ts'
 import { formatRecord, parseRecord, type RegionRecord } from './region-record.ts'
-import { labelsOf, objectNames, ordinalOf, podAddress, type Release } from './release.ts'
+import { keptLabels, labelsOf, objectNames, ordinalOf, podAddress, type Release } from './release.ts'
 import { parseValues, type ReleaseValues } from './release-values.ts'
 
 const PASS_MS = 2000
@@ -70,25 +70,32 @@ export class Controller {
       },
     }
     // The record exists before the region has data or other hosts.
-    const { applied, problems: recorded } = await this.#record({})
-    await pass.attempt('hosts', () =>
-      this.#admitHosts(values, { labels: labelsOf(release, 'region'), ownerReferences }),
-    )
-    // Instances would otherwise begin on the first host, and have to move.
-    const isFormed =
-      region.hosts().joined >= values.hosts && (applied.length > 0 || region.hosts().working >= values.hosts)
-    const now = isFormed ? await this.#applyClusters(pass, values.clusters, applied) : applied
-    if (!isDeepStrictEqual(now, applied)) await this.#record({ applied: now })
+    const recorded = await this.#record()
+    if ((await client.read('Secret', values.rootKeySecret)) === undefined)
+      problems.push(
+        `the Secret ${values.rootKeySecret} is missing: create it from ${process.env.BOREALIS_ROOT_KEY} before a pod is replaced`,
+      )
+    // A conversion would restart the region under the operator's command.
+    if (!values.isRescue) {
+      const metadata = { labels: labelsOf(release, 'region'), ownerReferences }
+      await pass.attempt('hosts', () => this.#admitHosts(values, metadata))
+      await this.#applyClusters(pass, values)
+    }
     await keepConnections(pass)
-    if (!isDeepStrictEqual(problems, recorded)) await this.#record({ problems })
+    if (!isDeepStrictEqual(problems, recorded.problems)) await this.#record(problems)
   }
 
-  async #record(change: Partial<RegionRecord>): Promise<RegionRecord> {
+  async #record(problems?: readonly string[]): Promise<RegionRecord> {
     const name = objectNames(this.#release).region
     const stored = await this.#client.read('ConfigMap', name)
     const before = stored && parseRecord(stored.data)
-    const record = { applied: [], problems: [], ...before, ...change, hosts: this.#region.hosts().count }
-    const metadata = stored?.metadata ?? { labels: labelsOf(this.#release, 'region') }
+    const { authority, machines, joined } = this.#region.hosts()
+    const record: RegionRecord = {
+      ...{ authority, joined, hosts: machines.map((each) => each.name) },
+      pods: authority === '' ? [hostname()] : machines.map(({ address }) => address.replace(/\..*/, '')),
+      problems: problems ?? before?.problems ?? [],
+    }
+    const metadata = stored?.metadata ?? { labels: keptLabels(this.#release) }
     if (!isDeepStrictEqual(record, before))
       await this.#client.write('ConfigMap', name, { metadata, data: formatRecord(record) })
     return record
@@ -107,15 +114,16 @@ export class Controller {
     this.#invitedAtMs = performance.now()
   }
 
-  /** Never deletes a cluster. @returns what is applied now */
-  async #applyClusters(pass: Pass, listed: readonly ListedCluster[], applied: readonly ListedCluster[]) {
-    const now: ListedCluster[] = []
-    for (const cluster of listed) {
-      const before = applied.find(({ name }) => name === cluster.name)
-      const isApplied = await pass.attempt(`cluster ${cluster.name}`, () => this.#region.apply(cluster, before))
-      const state = isApplied ? cluster : before
-      if (state !== undefined) now.push(state)
-    }
-    return now
+  /** Never deletes a cluster. */
+  async #applyClusters({ region, attempt, report }: Pass, { hosts, clusters }: ReleaseValues): Promise<void> {
+    const { database } = region.store
+    const applied = appliedClusters(database)
+    for (const { name } of applied)
+      if (!clusters.some((each) => each.name === name)) forgetAppliedCluster(database, name)
+    // The first instances would otherwise begin on the first host, and have to move.
+    if (applied.length === 0 && clusters.length > 0 && region.hosts().working < hosts)
+      return report('the listed clusters are created when all hosts have joined')
+    for (const cluster of clusters)
+      await attempt(`cluster ${cluster.name}`, () => region.apply(cluster, hosts > 1 ? 1 : 0))
   }
 }

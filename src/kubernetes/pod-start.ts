@@ -1,60 +1,64 @@
 /** Prepares the home of a pod for `borealis up`: fetches the root key, and founds or joins the region as `start-plan.ts` says. */
 import { once } from 'node:events'
-import { existsSync, readFileSync } from 'node:fs'
-import { connect } from 'node:net'
+import { existsSync } from 'node:fs'
+import { connect, createServer, type Server } from 'node:net'
 import { hostname } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'
-import type { Home } from '../host/home/home.ts'
 import { PEER_PORT } from '../host/peers/machine.ts'
-import { readMembership } from '../host/peers/membership.ts'
 import { writeDurably } from '../system/files/secret-file.ts'
 import { messageOf, UserError } from '../system/user-error.ts'
-import { KubernetesError, NamespaceClient, readSecretText } from './namespace-client.ts'
+import type { NamespaceClient } from './namespace-client.ts'
+import { readMountedRecord } from './pod-disk.ts'
 import { parseRecord } from './region-record.ts'
 import { HOSTS_MAX, objectNames, ordinalOf, podAddress, type Release } from './release.ts'
-import { parseValues } from './release-values.ts'
-import { readRootKey } from './root-key-secret.ts'
-import { lostRegionText, type PodSituation, planStart } from './start-plan.ts'
+import { parseValues, type ReleaseValues } from './release-values.ts'
+import { type Disk, lostRegionText, type PodSituation, planStart } from './start-plan.ts'
 
-/** The chart mounts the region's record here, so that a container with data restarts without Kubernetes' API. */
-const RECORDED_HOSTS = '/etc/borealis/region/hosts'
+/** A pod with an empty disk accepts connections here while it waits for the first one. */
+const EMPTY_PORT = PEER_PORT + 3
 const RETRY_MS = 1000
 const CONNECT_MS_MAX = 2000
 /** Covers a conversion, or a takeover and a DNS cache. Kubernetes restarts the container afterwards, which then tries again. */
 const JOIN_MS_MAX = 120_000
 
 export interface PodStartOptions {
-  readonly home: Home
   readonly release: Release
-  readonly rootKeySecret: string
   /** The file of `BOREALIS_ROOT_KEY`, in memory that outlasts the container. */
   readonly rootKeyFile: string
+  readDisk(): Disk
   found(hosts: number): Promise<void>
   join(token: string, address: string, ordinal: number): Promise<void>
   say(line: string): void
 }
 
-async function acceptsConnections(host: string): Promise<boolean> {
-  const socket = connect({ host, port: PEER_PORT })
-  const connected = once(socket, 'connect', { signal: AbortSignal.timeout(CONNECT_MS_MAX) })
-  return connected
-    .then(
-      () => true,
-      () => false,
-    )
-    .finally(() => socket.on('error', () => {}).destroy())
+async function acceptsConnections(host: string, port: number): Promise<boolean> {
+  const socket = connect({ host, port }).on('error', () => {})
+  try {
+    await once(socket, 'connect', { signal: AbortSignal.timeout(CONNECT_MS_MAX) })
+    return true
+  } catch {
+    return false
+  } finally {
+    socket.destroy()
+  }
 }
 
 export class PodStart {
   readonly #options: PodStartOptions
-  readonly #client: NamespaceClient
   readonly #ordinal: number
+  #connection: NamespaceClient | undefined
+  #emptySign: Server | undefined
   #said = ''
 
   constructor(options: PodStartOptions) {
     this.#options = options
-    this.#client = new NamespaceClient(options.release.namespace)
     this.#ordinal = ordinalOf(options.release, hostname())
+  }
+
+  /** Loading it takes a second, which a host that has crashed does without. */
+  async #client(): Promise<NamespaceClient> {
+    this.#connection ??= new (await import('./namespace-client.ts')).NamespaceClient(this.#options.release.namespace)
+    return this.#connection
   }
 
   #say(line: string): void {
@@ -68,41 +72,43 @@ export class PodStart {
       try {
         if (await step()) return
       } catch (error) {
-        if (!(error instanceof KubernetesError) || error.code !== 'Unreachable') throw error
-        this.#say(error.message)
+        if ((error as { readonly code?: unknown }).code !== 'Unreachable') throw error
+        this.#say(messageOf(error))
       }
     }
   }
 
+  async #values(): Promise<ReleaseValues> {
+    const client = await this.#client()
+    return parseValues((await client.read('ConfigMap', objectNames(this.#options.release).values))?.data)
+  }
+
+  async #askPeers(): Promise<PodSituation['peers']> {
+    const ask = async (ordinal: number) => {
+      const address = podAddress(this.#options.release, ordinal)
+      const [isRunning, isEmpty] = await Promise.all(
+        [PEER_PORT, EMPTY_PORT].map((port) => acceptsConnections(address, port)),
+      )
+      return isRunning ? 'running' : isEmpty ? 'empty' : []
+    }
+    const others = Array.from({ length: HOSTS_MAX }, (_, i) => i).filter((i) => i !== this.#ordinal)
+    return (await Promise.all(others.map(ask))).flat()
+  }
+
   async #observe(): Promise<PodSituation> {
-    const { home, release } = this.#options
-    const ordinal = this.#ordinal
-    const known = { ordinal, wantedHosts: 1, recordedHosts: undefined, hasRunningPeer: false }
-    if (readMembership(home) !== undefined) return { ...known, home: 'member' }
-    const others = Array.from({ length: HOSTS_MAX }, (_, i) => i).filter((i) => i !== ordinal)
-    const hasRunningPeer = (await Promise.all(others.map((i) => acceptsConnections(podAddress(release, i))))).includes(
-      true,
-    )
-    if (existsSync(home.control)) {
-      const recordedHosts = existsSync(RECORDED_HOSTS) ? Number(readFileSync(RECORDED_HOSTS, 'utf8')) : undefined
-      return { ...known, home: 'single', recordedHosts, hasRunningPeer }
-    }
-    const names = objectNames(release)
-    const { hosts: wantedHosts } = parseValues((await this.#client.read('ConfigMap', names.values))?.data)
-    const record = await this.#client.read('ConfigMap', names.region)
-    return {
-      ordinal,
-      home: 'empty',
-      wantedHosts,
-      recordedHosts: record && parseRecord(record.data).hosts,
-      hasRunningPeer,
-    }
+    const [ordinal, disk] = [this.#ordinal, this.#options.readDisk()]
+    const peers = disk.has === 'member' ? [] : await this.#askPeers()
+    if (disk.has !== 'nothing') return { ordinal, disk, peers, record: readMountedRecord(), wantedHosts: 1 }
+    const { hosts: wantedHosts } = await this.#values()
+    const stored = await (await this.#client()).read('ConfigMap', objectNames(this.#options.release).region)
+    return { ordinal, disk, peers, record: stored && parseRecord(stored.data), wantedHosts }
   }
 
   async #fetchRootKey(mayCreate: boolean): Promise<void> {
-    const { release, rootKeySecret, rootKeyFile } = this.#options
+    const { release, rootKeyFile } = this.#options
     if (existsSync(rootKeyFile)) return
-    writeDurably(rootKeyFile, await readRootKey(this.#client, release, rootKeySecret, mayCreate), 0o600)
+    const [{ readRootKey }, { rootKeySecret }] = await Promise.all([import('./root-key-secret.ts'), this.#values()])
+    writeDurably(rootKeyFile, await readRootKey(await this.#client(), release, rootKeySecret, mayCreate), 0o600)
   }
 
   /** Only fetches the root key, for an operator's commands. @throws UserError, KubernetesError */
@@ -113,22 +119,23 @@ export class PodStart {
   /** @returns why this pod was not admitted; undefined if it was */
   async #join(): Promise<string | undefined> {
     const { release, join } = this.#options
-    const secret = await this.#client.read('Secret', objectNames(release).invitation)
-    const token = secret && readSecretText(secret, 'token')
-    if (token === undefined) return 'no manager has issued a token'
-    return join(token, podAddress(release, this.#ordinal), this.#ordinal).then(() => undefined, messageOf)
+    const secret = await (await this.#client()).read('Secret', objectNames(release).invitation)
+    if (secret?.data?.token === undefined) return 'no manager has issued a token'
+    const joined = join(atob(secret.data.token), podAddress(release, this.#ordinal), this.#ordinal)
+    return joined.then(() => undefined, messageOf)
   }
 
   /** Resolves when `borealis up` may start. @throws UserError, KubernetesError */
-  prepare(): Promise<void> {
+  async prepare(): Promise<void> {
     const { release, found } = this.#options
     let joinUntilMs: number | undefined
-    return this.#repeat(async () => {
+    await this.#repeat(async () => {
       const situation = await this.#observe()
       const plan = planStart(release, situation)
       if (plan.do === 'stop') throw new UserError(plan.reason)
       if (plan.do === 'wait') {
-        this.#say(`waiting for ${release.name}-0 to found the region`)
+        this.#emptySign ??= createServer((socket) => socket.destroy()).listen(EMPTY_PORT)
+        this.#say(plan.reason)
         return false
       }
       await this.#fetchRootKey(plan.do === 'found')
@@ -141,5 +148,6 @@ export class PodStart {
       this.#say(`waiting to join the region: ${problem}`)
       return false
     })
+    this.#emptySign?.close()
   }
 }

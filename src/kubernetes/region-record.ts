@@ -1,27 +1,33 @@
-/** The ConfigMap that says that a release has a region, so that a pod with an empty disk does not found another one. Pure. */
-
-import type { ListedCluster } from '../control/listed-clusters.ts'
-import { integer, list, parseJson } from '../system/text/json-fields.ts'
-import { parseListedCluster } from './release-values.ts'
+/** The ConfigMap that says which region a release has, so that no pod founds or revives another one. Pure. */
+import { integer } from '../system/text/json-fields.ts'
 
 export interface RegionRecord {
-  /** The number of hosts in the region. */
-  readonly hosts: number
-  /** The listed clusters, as they were last applied. A cluster that was deleted or renamed since is not created again. */
-  readonly applied: readonly ListedCluster[]
-  /** What the controller cannot do, for operators. */
+  /** `authorityHash` of the CA of its hosts, which a restored region does not share; empty with a single host. */
+  readonly authority: string
+  readonly hosts: readonly string[]
+  /** The pods of these hosts, for the chart's checks. */
+  readonly pods: readonly string[]
+  /** Counts all hosts that the region has ever had. */
+  readonly joined: number
+  /** Messages for operators about what the controller cannot do. */
   readonly problems: readonly string[]
 }
 
+const split = (text: string | undefined, separator: string): string[] => text?.split(separator).filter(Boolean) ?? []
+
 /** @throws SystemError `InvalidField` */
 export const parseRecord = (data: Readonly<Record<string, string>> = {}): RegionRecord => ({
-  hosts: integer(Number(data.hosts), 'hosts', 1),
-  applied: list(parseJson(data.applied ?? '[]', 'applied'), 'applied', parseListedCluster),
-  problems: (data.problems ?? '').split('\n').filter(Boolean),
+  authority: data.authority ?? '',
+  hosts: split(data.hosts, ' '),
+  pods: split(data.pods, ' '),
+  joined: integer(Number(data.joined), 'joined', 1),
+  problems: split(data.problems, '\n'),
 })
 
-export const formatRecord = ({ hosts, applied, problems }: RegionRecord): Record<string, string> => ({
-  hosts: `${hosts}`,
-  applied: JSON.stringify(applied),
+export const formatRecord = ({ authority, hosts, pods, joined, problems }: RegionRecord): Record<string, string> => ({
+  authority,
+  hosts: hosts.join(' '),
+  pods: pods.join(' '),
+  joined: `${joined}`,
   problems: problems.map((line) => `${line}\n`).join(''),
 })

@@ -44,13 +44,12 @@ export const objectNames = ({ name }: Release) => ({
   rootKey: `${name}-root-key`,
 })
 
-const releaseLabels = ({ name }: Release) => ({
+/** `connection` marks the Services and Secrets of clusters and proxies. The controller changes no others. */
+export const labelsOf = ({ name }: Release, component: 'host' | 'connection' | 'region'): Record<string, string> => ({
   'app.kubernetes.io/name': 'borealis',
   'app.kubernetes.io/instance': name,
-})
-
-/** `connection` marks the Services and Secrets of clusters and proxies. The controller changes no others. */
-export const labelsOf = (release: Release, component: 'host' | 'connection' | 'region'): Record<string, string> => ({
-  ...releaseLabels(release),
   'app.kubernetes.io/component': component,
 })
+
+/** The labels of objects that outlast the release. Argo CD would prune them if they had its label `instance`. */
+export const keptLabels = ({ name }: Release): Record<string, string> => ({ 'borealis.internal/release': name })

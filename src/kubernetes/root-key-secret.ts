@@ -5,7 +5,7 @@
 import { randomBytes } from 'node:crypto'
 import { UserError } from '../system/user-error.ts'
 import { type NamespaceClient, readSecretText, secretData } from './namespace-client.ts'
-import { labelsOf, objectNames, type Release } from './release.ts'
+import { keptLabels, objectNames, type Release } from './release.ts'
 
 const KEY = 'root.key'
 const KEY_BYTES = 32
@@ -22,7 +22,7 @@ export async function readRootKey(client: NamespaceClient, release: Release, nam
   if (secret !== undefined || !mayCreate || name !== objectNames(release).rootKey)
     throw new UserError(`the root key is missing: create the Secret ${name}, with your copy of it as ${KEY}`)
   const key = `${randomBytes(KEY_BYTES).toString('base64')}\n`
-  const metadata = { labels: labelsOf(release, 'region') }
+  const metadata = { labels: keptLabels(release) }
   await client.write('Secret', name, { metadata, immutable: true, data: secretData({ [KEY]: key }) })
   return key
 }

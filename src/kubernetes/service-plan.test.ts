@@ -13,7 +13,7 @@ const port = (number: number, service: string, cluster: string, ...names: string
   ...{ port: number, bind: 'all', healthPort: null, cluster, target: WRITER },
   names: [...serviceNames(RELEASE, service), ...names],
 })
-const own = (name: string, targetPort: number) => ({ name, isOwn: true, targetPort })
+const own = (name: string, targetPort: number) => ({ name, isOwn: true, targetPorts: [targetPort] })
 const plan = (situation: Partial<ServiceSituation>) =>
   planServices(RELEASE, { wanted: [], existing: [], ports: [], reserved: new Set(), ...situation })
 
@@ -21,18 +21,18 @@ describe('the Services of a release', () => {
   it('get no port that a Service of a deleted cluster, the operator or a cluster has', () => {
     const { services, unusedPorts } = plan({
       wanted: [wanted('new-rw', 'n')],
-      existing: [own('deleted-rw', 20_000)],
+      existing: [own('deleted-rw', 20_000), { name: 'balancer', isOwn: false, targetPorts: [80, 20_004] }],
       ports: [{ ...port(20_001, '', 'n'), healthPort: 20_002, names: ['db.example.com'] }],
       reserved: new Set([20_003]),
     })
-    assert.deepEqual(services[0]?.fixedPort, port(20_004, 'new-rw', 'n'))
+    assert.deepEqual(services[0]?.fixedPort, port(20_005, 'new-rw', 'n'))
     assert.deepEqual(unusedPorts, [])
   })
 
   it("keep the port of a renamed cluster, with the operator's names", () => {
     const { services } = plan({ wanted: [wanted('b-rw', 'c')], ports: [port(20_005, 'a-rw', 'c', 'db.example.com')] })
     assert.deepEqual(services[0]?.fixedPort, port(20_005, 'b-rw', 'c', 'db.example.com'))
-    assert.equal(services[0]?.isSet, false)
+    assert.equal(services[0]?.state, 'outdated')
   })
 
   it("keep production's port in a switchover, and close green's once its Service is gone", () => {
@@ -42,8 +42,8 @@ describe('the Services of a release', () => {
     }
     const first = plan({ ...after, existing: [own('green-rw', 20_000), own('shop-rw', 20_001)] })
     assert.deepEqual(
-      [first.services[0]?.fixedPort.port, first.services[0]?.isSet, first.unusedPorts],
-      [20_001, true, []],
+      [first.services[0]?.fixedPort.port, first.services[0]?.state, first.unusedPorts],
+      [20_001, 'set', []],
     )
     assert.deepEqual(plan({ ...after, existing: [own('shop-rw', 20_001)] }).unusedPorts, [20_000])
   })
@@ -51,7 +51,7 @@ describe('the Services of a release', () => {
   it('take no name that another Service has, or that is too long', () => {
     const { services, problems } = plan({
       wanted: [wanted('a-rw', '1'), wanted('b-proxy', '2'), wanted('b-proxy', '3'), wanted('c'.repeat(64), '4')],
-      existing: [{ name: 'a-rw', isOwn: false, targetPort: 80 }],
+      existing: [{ name: 'a-rw', isOwn: false, targetPorts: [80] }],
     })
     assert.deepEqual([services.map(({ cluster }) => cluster), problems.length], [['2'], 3])
   })
@@ -73,7 +73,7 @@ describe('the Services of a release', () => {
           existing: services.map((each) => own(each.name, each.fixedPort.port)),
         }
         assert.equal(new Set(state.ports.map((each) => each.port)).size, now.length)
-        assert(plan({ ...state, wanted: now }).services.every(({ isSet }) => isSet))
+        assert(plan({ ...state, wanted: now }).services.every(({ state }) => state === 'set'))
       }
     }
     fc.assert(fc.property(fc.array(clusters), settles))

@@ -7,7 +7,7 @@ import { isLabel } from '../gateway/endpoint-name.ts'
 import type { FixedPortRecord } from '../records/clusters/fixed-port-records.ts'
 import { type Release, serviceNames } from './release.ts'
 
-/** Below the ephemeral ports of Linux. */
+/** The range ends below the ephemeral ports of Linux. */
 const FIRST_PORT = 20_000
 const LAST_PORT = 29_999
 
@@ -21,13 +21,13 @@ export interface ExistingService {
   readonly name: string
   /** Whether the controller has created it. */
   readonly isOwn: boolean
-  readonly targetPort: number | undefined
+  readonly targetPorts: readonly number[]
 }
 
 export interface PlannedService extends WantedService {
   readonly fixedPort: FixedPortRecord
-  /** Whether the region has that port with these names already. */
-  readonly isSet: boolean
+  /** `outdated`: the port leads to the right endpoint, but has other names or addresses. */
+  readonly state: 'set' | 'outdated' | 'missing'
 }
 
 export interface ServicePlan {
@@ -63,9 +63,10 @@ export function planServices(release: Release, { wanted, existing, ports, reserv
     ports.filter((port) => serviceOf(release, port) !== undefined),
     ({ cluster }) => cluster,
   )
-  const referenced = new Set(existing.flatMap(({ isOwn, targetPort }) => (isOwn ? targetPort : [])))
-  // The clients of a Service that is still to be deleted must not reach another cluster.
-  const taken = new Set([...reserved, ...referenced, ...ports.flatMap(({ port, healthPort }) => [port, healthPort])])
+  const referenced = existing.flatMap(({ isOwn, targetPorts }) => (isOwn ? targetPorts : []))
+  // The clients of a Service that outlasts its cluster must not reach another one.
+  const targeted = existing.flatMap(({ targetPorts }) => targetPorts)
+  const taken = new Set([...reserved, ...targeted, ...ports.flatMap(({ port, healthPort }) => [port, healthPort])])
   const names = new Set(existing.flatMap(({ name, isOwn }) => (isOwn ? [] : name)))
   const [services, problems]: [PlannedService[], string[]] = [[], []]
   let free = FIRST_PORT
@@ -85,7 +86,8 @@ export function planServices(release: Release, { wanted, existing, ports, reserv
       ...{ port: kept?.port ?? free++, bind: 'all', healthPort: kept?.healthPort ?? null, cluster, target },
       names: namesFor(release, name, kept),
     }
-    services.push({ ...service, fixedPort, isSet: kept?.bind === 'all' && serviceOf(release, kept) === name })
+    const isSet = kept?.bind === 'all' && serviceOf(release, kept) === name
+    services.push({ ...service, fixedPort, state: isSet ? 'set' : kept === undefined ? 'missing' : 'outdated' })
   }
   const used = new Set([...referenced, ...services.map(({ fixedPort }) => fixedPort.port)])
   return {

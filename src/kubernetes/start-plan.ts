@@ -1,23 +1,26 @@
 /** Decides what a pod does with its disk. A second region behind the same Services would split the writes. Pure. */
+import type { RegionRecord } from './region-record.ts'
 import { objectNames, type Release } from './release.ts'
+
+export type Disk =
+  | { readonly has: 'nothing' }
+  /** `restored`: `region restore` has prepared it, and it has not run since. */
+  | { readonly has: 'single host' | 'restored' }
+  | { readonly has: 'member'; readonly host: string; readonly authority: string }
 
 export interface PodSituation {
   readonly ordinal: number
-  /** `single`: it has a region that has no other hosts. */
-  readonly home: 'empty' | 'single' | 'member'
-  /** The number of hosts in the values. Only an empty home needs it. */
+  readonly disk: Disk
+  readonly record: Omit<RegionRecord, 'problems'> | undefined
+  /** The number of hosts in the values. Only an empty disk needs it. */
   readonly wantedHosts: number
-  /** `RegionRecord.hosts`; undefined: the release has no record. */
-  readonly recordedHosts: number | undefined
-  /** Whether another pod accepts connections as a host. */
-  readonly hasRunningPeer: boolean
+  /** The states of the other pods that respond. A member does not ask. */
+  readonly peers: readonly ('running' | 'empty')[]
 }
 
 export type StartPlan =
   | { readonly do: 'start' | 'found' | 'join' }
-  /** For the first pod to found the region. */
-  | { readonly do: 'wait' }
-  | { readonly do: 'stop'; readonly reason: string }
+  | { readonly do: 'wait' | 'stop'; readonly reason: string }
 
 const MANUAL = 'docs/operate/kubernetes.md#lost-disks'
 
@@ -30,15 +33,32 @@ export const lostRegionText = (release: Release, hasOthers: boolean): string =>
     `, use borealis region restore (${MANUAL}). To start again without data, delete the ConfigMap ${objectNames(release).region}`,
   ].join('')
 
+const refuse = (content: string): StartPlan => ({
+  do: 'stop',
+  reason: `this disk has ${content}, so it is a copy or from an earlier time: give the pod an empty disk (${MANUAL})`,
+})
+
+/** `borealis up` then checks that the home is this pod's. The record may be a minute old. */
+function planMember({ ordinal, record }: PodSituation, host: string, authority: string): StartPlan {
+  // The first host may just have admitted the others.
+  if (record === undefined || (record.authority === '' && ordinal === 0)) return { do: 'start' }
+  if (record.authority !== authority) return refuse("a host of another region than the release's")
+  const isRemoved = !record.hosts.includes(host) && Number(/\d+$/.exec(host)) <= record.joined
+  return isRemoved ? refuse(`${host}, which was removed`) : { do: 'start' }
+}
+
 export function planStart(release: Release, situation: PodSituation): StartPlan {
-  const { ordinal, home, wantedHosts, recordedHosts, hasRunningPeer } = situation
-  // `borealis up` checks that the home is this pod's.
-  if (home === 'member') return { do: 'start' }
-  if (home === 'single') {
-    if (ordinal === 0 && !hasRunningPeer && (recordedHosts ?? 1) === 1) return { do: 'start' }
-    const reason = `this disk has a region of a single host, which would run beside that of the other pods: it is a copy, or from an earlier time. Give the pod an empty disk (${MANUAL})`
-    return { do: 'stop', reason }
+  const { ordinal, disk, record, wantedHosts, peers } = situation
+  if (disk.has === 'member') return planMember(situation, disk.host, disk.authority)
+  if (disk.has !== 'nothing') {
+    const isAlone = !peers.includes('running') && (disk.has === 'restored' || (record?.hosts.length ?? 1) === 1)
+    return ordinal === 0 && isAlone ? { do: 'start' } : refuse('a region without the other pods')
   }
-  if (recordedHosts === undefined && !hasRunningPeer) return { do: ordinal === 0 ? 'found' : 'wait' }
-  return wantedHosts > 1 ? { do: 'join' } : { do: 'stop', reason: lostRegionText(release, false) }
+  if (record !== undefined || peers.includes('running'))
+    return wantedHosts > 1 ? { do: 'join' } : { do: 'stop', reason: lostRegionText(release, false) }
+  if (ordinal > 0) return { do: 'wait', reason: `waiting for ${release.name}-0 to found the region` }
+  // The record may be lost, and a pod that does not respond may have data.
+  if (peers.length < wantedHosts - 1)
+    return { do: 'wait', reason: 'waiting until all other pods have shown empty disks' }
+  return { do: 'found' }
 }

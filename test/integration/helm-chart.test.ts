@@ -46,7 +46,7 @@ describe('the Helm chart', { skip }, async () => {
     assert.deepEqual(metadata.labels, labelsOf(release, 'host'))
     assert.equal(podAddress(release, 2), `db-2.${objects['StatefulSet db'].spec.serviceName}.apps.svc.cluster.local`)
     const values = parseValues(objects[`ConfigMap ${objectNames(release).values}`].data)
-    assert.deepEqual([values.hosts, ...values.clusters.map(({ readers }) => readers)], [3, 0, 1, 1])
+    assert.deepEqual([values.hosts, ...values.clusters.map(({ readers }) => readers)], [3, 0, undefined, undefined])
     assert.equal(objects['PodDisruptionBudget db'].spec.maxUnavailable, 1)
     assert.equal(spec.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution.length, 2)
   })
@@ -60,11 +60,11 @@ describe('the Helm chart', { skip }, async () => {
     )
   })
 
-  it('admits nobody for an empty list of clients', () => {
+  it('admits only its hosts if the lists of clients are empty', () => {
     const { ingress } = render({ networkPolicy: { clients: [], apiClients: [] } })['NetworkPolicy db'].spec
-    assert.deepEqual(ingress, [
-      { from: [{ podSelector: { matchLabels: podOf(render({ hosts: 1 })).metadata.labels } }] },
-    ])
+    assert.equal(ingress.length, 1)
+    // The client's models rename `from`.
+    assert.deepEqual(ingress[0]._from[0].podSelector.matchLabels, podOf(render({ hosts: 1 })).metadata.labels)
   })
 
   it('has our alert rules', () => {

@@ -14,7 +14,7 @@ hosts: 1
 # The name of a new region, as in its ARNs.
 region: local-1
 
-# Clusters to create. Removing an entry deletes nothing.
+# Clusters to create, with these defaults. Removing an entry or one of its values changes nothing.
 clusters: []
 #  - name: shop
 #    engine: postgres      # or mysql
@@ -28,13 +28,14 @@ storage:
   size: 50Gi
   className: ''
 
-# They cover all instances of a host. Each takes the memory of its class, and the host itself about 1.5 GiB.
+# They cover all instances of a host, also those that it takes over from a lost one. Each needs the memory of its class
+# and 0.5 GiB more, and the host itself 1.5 GiB.
 resources:
   requests:
     cpu: '1'
-    memory: 4Gi
+    memory: 8Gi
   limits:
-    memory: 4Gi
+    memory: 8Gi
 
 rootKey:
   # A Secret with the key `root.key`. Default: the first pod creates RELEASE-root-key.
@@ -61,6 +62,7 @@ fuse:
   kubeletDirectory: /var/lib/kubelet
 
 # Whether hosts must be on different nodes and in different zones: required, preferred or none.
+# Zones need the label topology.kubernetes.io/zone on the nodes.
 spreading:
   nodes: required
   zones: required

@@ -8,7 +8,6 @@ export const definition = {
     host: {
       summary: 'found, join or start the region of a release',
       options: {
-        'root-key-secret': { value: 'NAME', text: 'the Secret with the root key', defaultText: '`RELEASE-root-key`' },
         rescue: { text: 'start nothing, and wait for the commands of an operator' },
       },
       examples: ['kubernetes host'],

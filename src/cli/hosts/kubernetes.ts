@@ -1,12 +1,13 @@
 /** `borealis kubernetes`: the commands of the Helm chart's containers. */
-import { existsSync } from 'node:fs'
 import { setTimeout as pause } from 'node:timers/promises'
 import { createHome, type Home } from '../../host/home/home.ts'
 import { mountingCommand } from '../../host/home/mount-check.ts'
 import { parseToken } from '../../host/peers/invitation.ts'
 import { PEER_PORT } from '../../host/peers/machine.ts'
-import { readMembership } from '../../host/peers/membership.ts'
-import { configuredRelease, objectNames } from '../../kubernetes/release.ts'
+import { readDisk } from '../../kubernetes/pod-disk.ts'
+import { PodStart } from '../../kubernetes/pod-start.ts'
+import { configuredRelease } from '../../kubernetes/release.ts'
+import { readRestoreMarker } from '../../region/restore/restore-marker.ts'
 import { ZONES } from '../../region/storage/storage-layout.ts'
 import { messageOf, UserError } from '../../system/user-error.ts'
 import type { definition } from '../definitions/kubernetes.ts'
@@ -36,15 +37,14 @@ async function host(home: Home, { values }: Input['host']): Promise<void> {
   const [release, rootKeyFile] = [configuredRelease(), process.env.BOREALIS_ROOT_KEY]
   if (release === undefined || !rootKeyFile)
     throw new UserError('this command needs BOREALIS_KUBERNETES and BOREALIS_ROOT_KEY, which the Helm chart sets')
-  const rootKeySecret = values['root-key-secret'] ?? objectNames(release).rootKey
-  const loadStart = async () =>
-    new (await import('../../kubernetes/pod-start.ts')).PodStart({
-      ...{ home, release, rootKeyFile, rootKeySecret, say: print },
-      found: (hosts) => found(home, hosts),
-      join: (...place) => join(home, ...place),
-    })
+  const start = new PodStart({
+    ...{ release, rootKeyFile, say: print },
+    readDisk: () => readDisk(home, readRestoreMarker(home) !== undefined),
+    found: (hosts) => found(home, hosts),
+    join: (...place) => join(home, ...place),
+  })
   if (values.rescue) {
-    await (await loadStart()).prepareRescue()
+    await start.prepareRescue()
     print('this pod is in rescue mode, and starts nothing')
     for (;;) await pause(DAY_MS)
   }
@@ -53,8 +53,7 @@ async function host(home: Home, { values }: Input['host']): Promise<void> {
     const needs = "the device /dev/fuse and the capability SYS_ADMIN, without AppArmor's default profile"
     throw new UserError(`this pod cannot mount volumes, for which it needs ${needs}: ${messageOf(cause)}`, { cause })
   })
-  // A host that has crashed returns without loading Kubernetes' client, which takes a second.
-  if (readMembership(home) === undefined || !existsSync(rootKeyFile)) await (await loadStart()).prepare()
+  await start.prepare()
   await untilPrinted()
   // This frees Kubernetes' client, and a host that restarts itself repeats only `up`.
   process.execve?.(

@@ -3,6 +3,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { type HealthResponse, HealthServer, NOT_FOUND } from '../../gateway/health-server.ts'
 import { parseAddressAndPort } from '../../gateway/socket-address.ts'
 import type { Home } from '../../host/home/home.ts'
+import { readMembership } from '../../host/peers/membership.ts'
 import type { RemoteAgent } from '../../host/remote/remote-agent.ts'
 import { ask } from '../../region/commands/control-socket.ts'
 import { listenError } from '../../system/network/listen-error.ts'
@@ -10,6 +11,13 @@ import { UserError } from '../../system/user-error.ts'
 
 const CHECK_MS = 1000
 const OK: HealthResponse = [200, 'ok']
+
+/** The only manager needs no other host, such as those that have registered and failed to start. */
+async function isCutOff(home: Home, agent: RemoteAgent): Promise<boolean> {
+  if (!(await agent.request('isCutOff', {}).catch(() => false))) return false
+  const { self, machines = [] } = readMembership(home) ?? {}
+  return machines.some(({ name, isManager }) => isManager && name !== self)
+}
 
 /** A host stays ready whatever happens to clusters and to a minority of the hosts. After it was cut off, it has to catch up again. */
 export class Probes implements Disposable {
@@ -41,7 +49,7 @@ export class Probes implements Disposable {
   async follow(home: Home, agent: RemoteAgent): Promise<void> {
     this.#agent = agent
     for (; !this.#stopping.signal.aborted; await pause(CHECK_MS, undefined, { ref: false })) {
-      if (await agent.request('isCutOff', {}).catch(() => false)) this.#problem = 'this host is cut off from its region'
+      if (await isCutOff(home, agent)) this.#problem = 'this host is cut off from its region'
       else if (this.#problem !== undefined)
         this.#problem = await ask(home, 'catchUp', {}, (problem) => (this.#problem = problem)).then(
           () => undefined,

@@ -175,7 +175,7 @@ async function bringUp(
   if (notice !== null) say(notice)
   const release = configuredRelease()
   if (release !== undefined)
-    void (await import('../../region/kubernetes-region.ts')).runController(release, region, say)
+    void (await import('../../region/hosts/kubernetes-region.ts')).runController(release, region, say)
   const problems: string[] = []
   if (demo !== null && region.store.cluster(DEMO) === undefined) {
     say(`creating cluster ${DEMO}`)

@@ -24,6 +24,7 @@ export const LISTED_TABLES: Readonly<Record<TableRule, readonly string[]>> = {
       'failure_detection',
       'network_mode',
       'displaced_address',
+      'listed_cluster',
     ],
     ...['account', 'region', 'member_account', 'account_alias', 'fixed_port', 'backup_verification_interval'],
     ...['kms_root', 'secrets_key', 'backup_key', 'sns_signing_key'],

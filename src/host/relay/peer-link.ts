@@ -21,7 +21,7 @@ import { SocketSet } from './socket-set.ts'
 
 export const BEAT_MS = 500
 const RECONNECT_PAUSE_MS = 250
-/** After this time, the last address is tried. The response is still used when it arrives. */
+/** The time after which the last address is tried. A late response is still used. */
 const RESOLVE_MS_MAX = 500
 /** A handshake takes each relay some milliseconds. Thousands at once would delay the messages of storage for seconds. */
 const SESSION_HANDSHAKES_MAX = 16

@@ -54,7 +54,7 @@ export function regionHandlers(region: Region, commands: RegionCommands) {
     },
     status: (_, _say, _client, origin) => buildStatus(region, origin),
     catchUp: async (_, say, client) =>
-      (await import('../hosts/host-catch-up.ts')).untilCaughtUp({ region, host: region.machines.self }, say, client),
+      (await import('./host-catch-up.ts')).untilCaughtUp({ region, host: region.machines.self }, say, client),
     metricsAccess: async () => metricsAccessOf(region.control.accounts),
     load: (request) => reportLoad(region.control, request),
     published: () => done(region.endpoints.published()),

@@ -60,7 +60,7 @@ async function waitUntilReady({ machines }: Region, commands: RegionCommands): P
   return machines.list().some(({ name }) => machines.isSilent(name)) ? [] : commands.closedClusters()
 }
 
-const loadController = () => import('../kubernetes-region.ts')
+const loadController = () => import('./kubernetes-region.ts')
 
 /** Loads what a region only imports when it starts, so that a takeover does not wait for it. */
 async function preloadRegion(): Promise<void> {

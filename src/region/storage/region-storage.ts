@@ -151,7 +151,10 @@ export class RegionStorage {
     const isPlaced = (member: Member) => member.zone !== zone || nodes.some(({ node }) => node === member.node)
     const groups = this.#copies === 1 || state !== 'active' ? [] : await fleet.membership.records.memberships()
     if (groups.some(({ config }) => !config.members.every(isPlaced))) return 'storage copies are moving to this host'
-    const isBehind = this.#unready?.some(({ member }) => own.some(({ id }) => id === member.node))
+    const isOwn = ({ member }: UnreadyCopy): boolean => own.some(({ id }) => id === member.node)
+    // Equal disks fill up together, and reads must continue then.
+    const areOthersFull = this.#unready?.some((copy) => copy.problem === 'full' && !isOwn(copy))
+    const isBehind = this.#unready?.some((copy) => isOwn(copy) && !(copy.problem === 'full' && areOthersFull))
     return isBehind ? 'storage copies are catching up' : undefined
   }
 

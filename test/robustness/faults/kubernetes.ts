@@ -190,7 +190,7 @@ export const growth: ReleaseFault = {
     await release.helm()
     const heal = async () => {
       assert.equal((await release.recovered()).storageNodes.length, 6)
-      await assert.rejects(release.helm('--set=hosts=1'), /the region has 3 hosts/)
+      await assert.rejects(release.helm('--set=hosts=1'), /the region runs on db-0 db-\d db-\d: remove/)
     }
     return { heal }
   },

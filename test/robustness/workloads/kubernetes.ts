@@ -153,6 +153,13 @@ export const lifecycle: ReleaseWorkload = (release) => {
         await release.helm()
         await untilProblem(release, /^$/)
       },
+      async "another account's cluster gets no Service"() {
+        await borealis('account', 'create', 'staging')
+        const inStaging = ['exec', 'db-0', '--', 'env', 'BOREALIS_ACCOUNT=staging', 'borealis', 'cluster']
+        await release.kubectl(...inStaging, 'create', 'foreign', '--readers', '0')
+        assert.doesNotMatch(await release.kubectl('get', 'services,secrets'), /foreign/)
+        await release.kubectl(...inStaging, 'delete', 'foreign')
+      },
       async 'a pod becomes ready although a cluster is stopped'() {
         await borealis('cluster', 'stop', 'shop')
         await release.kubectl('delete', 'pod', 'db-0')
@@ -198,6 +205,20 @@ export const lastHost: ReleaseWorkload = (release) => ({
     )
     assert(!(await release.pods()).some(isReady))
     await inRescueMode(release, 'db-2', 'host', 'recover', '--hosts-off', lost.map(({ name }) => name).join())
+    await release.recovered()
+    assert.deepEqual(await release.sql('shop', 'TABLE early'), [7])
+  },
+})
+
+/** After the other workloads have finished, the region is restored without its disks. Two of them then return. */
+export const restoredRegion: ReleaseWorkload = (release) => ({
+  start: () => release.sql('shop', 'CREATE TABLE early AS SELECT 7'),
+  across: async (inject) => (await inject()).heal(),
+  async finish() {
+    await release.kubectl('delete', 'persistentvolumeclaim', '--wait=false', 'home-db-0')
+    await inRescueMode(release, 'db-0', 'region', 'restore', '--from', '/var/lib/borealis-backups')
+    for (const pod of ['db-1', 'db-2']) assert.match(await untilFailed(release, pod), /a host of another region/)
+    await loseDisks(release, 'db-1', 'db-2')
     await release.recovered()
     assert.deepEqual(await release.sql('shop', 'TABLE early'), [7])
   },

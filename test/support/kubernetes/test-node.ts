@@ -108,7 +108,7 @@ export class TestNode implements AsyncDisposable {
     resources.defer(remove)
     resources.adopt(whenWeEnd(remove), (cancel) => void cancel())
     const log = join(directory, 'node.log')
-    const script = ['bash', join(import.meta.dirname, 'node-root.sh'), directory, programs, CHECKOUT]
+    const script = ['bash', join(import.meta.dirname, 'node-root.sh'), directory, programs, CHECKOUT, './node.sh']
     const first = ['unshare', ...OWN_NAMESPACES, '--fork', '--kill-child', ...script]
     const [program, ...args] = network.command([...IN_CGROUPS, ...groups, '--', ...first], '/')
     const output = openSync(log, 'a')

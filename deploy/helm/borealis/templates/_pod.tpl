@@ -24,12 +24,7 @@ spec:
   containers:
     - name: host
       {{- include "borealis.image" . | nindent 6 }}
-      command: [catatonit, --, borealis, kubernetes, host]
-      args:
-        - --root-key-secret={{ .Values.rootKey.existingSecret | default (printf "%s-root-key" .Release.Name) }}
-        {{- if .Values.rescue }}
-        - --rescue
-        {{- end }}
+      command: [catatonit, --, borealis, kubernetes, host{{ if .Values.rescue }}, --rescue{{ end }}]
       env:
         - { name: BOREALIS_KUBERNETES, value: '{{ .Release.Name }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}' }
         - { name: BOREALIS_REGION, value: {{ .Values.region | quote }} }

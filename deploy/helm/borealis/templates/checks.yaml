@@ -13,9 +13,9 @@
 {{- end }}
 
 {{- if not .Values.rescue }}
-{{- $hosts := dig "data" "hosts" "1" (lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-region" $name)) }}
-{{- if and (eq (int .Values.hosts) 1) (gt (int $hosts) 1) }}
-{{- fail (printf "the region has %s hosts: drain and remove the others before you set hosts to 1" $hosts) }}
+{{- $pods := dig "data" "pods" "" (lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-region" $name)) }}
+{{- if and (eq (int .Values.hosts) 1) $pods (ne $pods (printf "%s-0" $name)) }}
+{{- fail (printf "the region runs on %s: remove all hosts but that of %s-0 before you set hosts to 1" $pods $name) }}
 {{- end }}
 
 {{- /* A StatefulSet restarts its pods from the last to the first, whether or not the earlier ones are ready. */}}

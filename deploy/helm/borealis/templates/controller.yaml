@@ -1,8 +1,6 @@
 {{- $clusters := list }}
 {{- range .Values.clusters }}
-{{- $defaults := dict "engine" "postgres" "readers" (ternary 1 0 (gt (int $.Values.hosts) 1)) }}
-{{- range $key, $value := . }}{{ $_ := set $defaults $key $value }}{{ end }}
-{{- $clusters = append $clusters $defaults }}
+{{- $clusters = append $clusters (set (deepCopy .) "engine" (.engine | default "postgres")) }}
 {{- end }}
 apiVersion: v1
 kind: ConfigMap
@@ -10,6 +8,8 @@ metadata: {{- include "borealis.metadata" (list . "-values") | nindent 2 }}
 data:
   hosts: {{ .Values.hosts | quote }}
   clusters: {{ toJson $clusters | quote }}
+  rootKeySecret: {{ .Values.rootKey.existingSecret | default (printf "%s-root-key" .Release.Name) | quote }}
+  rescue: {{ .Values.rescue | quote }}
 ---
 apiVersion: v1
 kind: ServiceAccount

@@ -1,15 +1,16 @@
 /** Runs the controller of a Helm release (`kubernetes/controller.ts`) for a region. */
-import { applyListedCluster } from '../control/listed-clusters.ts'
-import { PEER_PORT } from '../host/peers/machine.ts'
-import { readMembership } from '../host/peers/membership.ts'
-import type { ControlledRegion } from '../kubernetes/controlled-region.ts'
-import { Controller } from '../kubernetes/controller.ts'
-import type { Release } from '../kubernetes/release.ts'
-import { machineList } from '../records/machines/machine-records.ts'
-import { messageOf } from '../system/user-error.ts'
-import { ask } from './commands/control-socket.ts'
-import { removePort, setPortRecord } from './commands/port-handlers.ts'
-import type { Region } from './region.ts'
+import { applyListedCluster } from '../../control/listed-clusters.ts'
+import { authorityHash } from '../../host/peers/host-certificates.ts'
+import { PEER_PORT } from '../../host/peers/machine.ts'
+import { readCredentials, readMembership } from '../../host/peers/membership.ts'
+import type { ControlledRegion } from '../../kubernetes/controlled-region.ts'
+import { Controller } from '../../kubernetes/controller.ts'
+import type { Release } from '../../kubernetes/release.ts'
+import { machineList } from '../../records/machines/machine-records.ts'
+import { messageOf } from '../../system/user-error.ts'
+import { ask } from '../commands/control-socket.ts'
+import { removePort, setPortRecord } from '../commands/port-handlers.ts'
+import type { Region } from '../region.ts'
 
 function controlled(region: Region, say: (line: string) => void): ControlledRegion {
   const { home, store, control, machines } = region
@@ -19,8 +20,9 @@ function controlled(region: Region, say: (line: string) => void): ControlledRegi
       const list = machineList(store.database)
       const isWorking = (name: string) =>
         !machines.isSilent(name) && !list?.machines.some((each) => each.name === name && each.stage === 'joining')
-      const names = machines.list().map(({ name }) => name)
-      return { count: names.length, working: names.filter(isWorking).length, joined: list?.joined ?? 1 }
+      const authority = readMembership(home) && authorityHash(readCredentials(home).authorityCertificate)
+      const working = machines.list().filter(({ name }) => isWorking(name)).length
+      return { authority: authority ?? '', machines: machines.list(), working, joined: list?.joined ?? 1 }
     },
     authorities: () => region.authority.certificate,
     hasAvailableWriter: ({ writer }) => {
@@ -38,7 +40,7 @@ function controlled(region: Region, say: (line: string) => void): ControlledRegi
     invite: () => ask(home, 'invite', {}),
     setPort: async (record) => void (await setPortRecord(region, record)),
     removePort: async (port) => void (await removePort(region, port)),
-    apply: (listed, applied) => applyListedCluster(control, listed, applied),
+    apply: (listed, defaultReaders) => applyListedCluster(control, listed, defaultReaders),
   }
 }
 

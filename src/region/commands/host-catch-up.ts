@@ -6,8 +6,8 @@ import { isStuck } from '../../cluster/decisions/start-failures.ts'
 import { type InstanceRecord, machineOf } from '../../records/clusters/cluster-records.ts'
 import { fixedPorts } from '../../records/clusters/fixed-port-records.ts'
 import { within } from '../../system/time/within.ts'
-import type { Say } from '../commands/control-socket.ts'
 import type { Region } from '../region.ts'
+import type { Say } from './control-socket.ts'
 
 const CHECK_MS = 250
 /** An instance or a port that does not come up must not keep clients from the host's other clusters for ever. */
