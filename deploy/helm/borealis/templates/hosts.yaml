@@ -3,7 +3,8 @@ kind: StatefulSet
 metadata:
   {{- include "borealis.metadata" (list . "") | nindent 2 }}
   annotations:
-    borealis.internal/pod: {{ include "borealis.pod" . | sha256sum | quote }}
+    # For checks.yaml. Leaving rescue mode stops no writes.
+    borealis.internal/pod: {{ ternary "" (include "borealis.pod" . | sha256sum) .Values.rescue | quote }}
 spec:
   replicas: {{ .Values.hosts }}
   serviceName: {{ .Release.Name }}-hosts
