@@ -6,6 +6,7 @@ import { basename, join } from 'node:path'
 import { it } from 'node:test'
 import { engineNamed } from '../../../src/engine/engines.ts'
 import { installMysql } from '../../../src/engine/mysql/installation/installation.ts'
+import { ownPluginOptions } from '../../../src/engine/mysql/installation/own-plugins.ts'
 import { Ledger, sessionOf } from '../../robustness/ledger.ts'
 import { mysqlProblem } from '../../support/engines/mysql-packages.ts'
 import { engineHome, installed } from '../../support/engines/postgres-instance.ts'
@@ -22,6 +23,13 @@ const IDS = {
 }
 const noMysql = await mysqlProblem()
 
+/** The ordinary user cannot add them to the shared installation. */
+async function mysqlWithPlugins(build: string) {
+  const installation = await installMysql(engineHome, build, undefined)
+  await ownPluginOptions(installation, 'any')
+  return installation
+}
+
 for (const engine of POOLED_ENGINES)
   it(`a restored ${engine} cluster takes the place of a damaged one`, {
     skip: engine === 'mysql' && noMysql,
@@ -31,7 +39,7 @@ for (const engine of POOLED_ENGINES)
     using user = found
     await using home = await RegionHome.makeFor(user, ['--no-demo', '--copies', '1', '--memory-mib', '256'])
     const { name: build } = engineNamed(engine).versions.select()
-    const { folder } = await (engine === 'mysql' ? installMysql(engineHome, build, undefined) : installed(build))
+    const { folder } = await (engine === 'mysql' ? mysqlWithPlugins(build) : installed(build))
     const link = join(home.root, 'engines', basename(folder))
     if (!existsSync(link)) symlinkSync(folder, link)
     // The user cannot write to the checkout's cache, and every process would compile all modules.
