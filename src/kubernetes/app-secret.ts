@@ -3,14 +3,17 @@ import { engineNamed } from '../engine/engines.ts'
 import { type ClusterRecord, isDsql } from '../records/clusters/cluster-records.ts'
 import { type Release, serviceNames } from './release.ts'
 
-export const writerService = (cluster: string): string => `${cluster}-rw`
-export const readerService = (cluster: string): string => `${cluster}-ro`
-export const appSecretName = (cluster: string): string => `${cluster}-app`
+/** The identifier of a DSQL cluster may begin with a digit, and the name of a Service may not. */
+const baseName = (cluster: ClusterRecord): string => (isDsql(cluster) ? `dsql-${cluster.name}` : cluster.name)
+
+export const writerService = (cluster: ClusterRecord): string => `${baseName(cluster)}-rw`
+export const readerService = (cluster: ClusterRecord): string => `${baseName(cluster)}-ro`
+export const appSecretName = (cluster: ClusterRecord): string => `${baseName(cluster)}-app`
 
 /** @param authorities PEM */
 export function appSecret(release: Release, cluster: ClusterRecord, authorities: string): Record<string, string> {
   const { client, databases, defaultPort: port } = engineNamed(cluster.engine)
-  const [host, , , fqdn] = serviceNames(release, writerService(cluster.name))
+  const [host, , , fqdn] = serviceNames(release, writerService(cluster))
   const { masterUser: user, masterPassword: password } = cluster
   const database = cluster.databaseName ?? databases.defaultName ?? ''
   const parts = { host, port: `${port}`, dbname: database, 'ca.crt': authorities }

@@ -37,8 +37,8 @@ const servedClusters = (store: ControlStore): ClusterRecord[] =>
 function wantedServices(store: ControlStore): WantedService[] {
   const ofClusters = servedClusters(store).flatMap((each): WantedService[] => {
     const shared = { cluster: each.resourceId, port: engineNamed(each.engine).defaultPort }
-    const writer = { ...shared, name: writerService(each.name), target: { type: 'writer' } } as const
-    return isDsql(each) ? [writer] : [writer, { ...shared, name: readerService(each.name), target: { type: 'reader' } }]
+    const writer = { ...shared, name: writerService(each), target: { type: 'writer' } } as const
+    return isDsql(each) ? [writer] : [writer, { ...shared, name: readerService(each), target: { type: 'reader' } }]
   })
   const ofProxies = store
     .proxies()
@@ -111,11 +111,10 @@ async function keepSecrets(pass: Pass, services: ReadonlySet<string>): Promise<v
   )
   if (areSecretsLocked(region.store.database)) return pass.report('Secrets are not updated without the root key')
   for (const cluster of servedClusters(region.store)) {
-    const name = appSecretName(cluster.name)
+    const name = appSecretName(cluster)
     const now = listed.get(name)
     listed.delete(name)
-    if (now === undefined && !(services.has(writerService(cluster.name)) && region.hasAvailableWriter(cluster)))
-      continue
+    if (now === undefined && !(services.has(writerService(cluster)) && region.hasAvailableInstance(cluster))) continue
     const data = secretData(appSecret(release, cluster, region.authorities()))
     if (isDeepStrictEqual(data, { ...now?.data })) continue
     await attempt(`Secret ${name}`, () => client.write('Secret', name, { metadata: now?.metadata ?? metadata, data }))

@@ -21,7 +21,7 @@ export interface ControlledRegion {
   hosts(): RegionHosts
   /** PEM */
   authorities(): string
-  hasAvailableWriter(cluster: ClusterRecord): boolean
+  hasAvailableInstance(cluster: ClusterRecord): boolean
   /** Converts the region of a single host, which ends this controller. Otherwise it sees to six copies. @returns whether hosts can join */
   prepareForHosts(address: string): Promise<boolean>
   invite(): Promise<string>

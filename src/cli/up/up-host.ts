@@ -77,13 +77,17 @@ export async function runHost(options: UpOptions): Promise<void> {
       () => probes?.follow(home, agent.agent),
       () => {},
     )
-    void signalled.then(() => probes?.stop())
+    let isSignalled = false
+    void signalled.then(() => {
+      isSignalled = true
+      probes?.stop()
+    })
     const host = { process: agent, place, settings, signalled }
     const end =
       membership === undefined
         ? await (await import('./up-foreground.ts')).runRegion(options, host)
         : await (await import('./up-member.ts')).runMember(options, host, membership)
-    if (end !== 'stopped') startAgain()
+    if (end === 'converted' || (end === 'moved' && !isSignalled)) startAgain()
   } finally {
     // A region that could not be opened has not touched the processes that a killed one has left running.
     await agent.leave()

@@ -25,10 +25,7 @@ function controlled(region: Region, say: (line: string) => void): ControlledRegi
       return { authority: authority ?? '', machines: machines.list(), working, joined: list?.joined ?? 1 }
     },
     authorities: () => region.authority.certificate,
-    hasAvailableWriter: ({ writer }) => {
-      const instance = store.instance(writer ?? '')
-      return instance !== undefined && control.isAvailable(instance)
-    },
+    hasAvailableInstance: ({ name }) => store.instancesOf(name).some((each) => control.isAvailable(each)),
     prepareForHosts: async (address) => {
       if (readMembership(home) === undefined)
         return ask(home, 'convert', { address, port: PEER_PORT }).then(() => false)
