@@ -12,7 +12,7 @@ RUN npm ci --no-audit --no-fund
 RUN npm pack --silent --pack-destination / && npm install --global --prefix /opt/borealis --no-audit --no-fund /borealis-*.tgz
 RUN npm install --global --prefix /opt/borealis --no-audit --no-fund \
   "@kubernetes/client-node@$(node --print "require('./package.json').peerDependencies['@kubernetes/client-node']")"
-# Options of `borealis engine prepare`, such as --also postgres:16
+# Options of `borealis engine prepare`, such as --also postgres:18
 ARG ENGINES=
 RUN apt-get update && /opt/borealis/bin/borealis engine prepare /opt/borealis-engines $ENGINES
 

@@ -34,7 +34,7 @@ function checkSame(cluster: ClusterRecord, { engine, version, database }: Listed
   const kind = engineNamed(engine)
   if (kind.name !== cluster.engine || cluster.account !== undefined || cluster.dsql !== undefined)
     throw new UserError('a cluster of another engine or account has its name')
-  if (database !== undefined && database !== cluster.databaseName)
+  if (database !== undefined && database !== (cluster.databaseName ?? kind.databases.defaultName))
     throw new UserError(`its first database cannot be changed to ${database}`)
   const buildOf = (name: string) => resolveVersion(kind, name).build
   // A major version alone stands for any of its builds.

@@ -36,7 +36,7 @@ const servedClusters = (store: ControlStore): ClusterRecord[] =>
 
 function wantedServices(store: ControlStore): WantedService[] {
   const ofClusters = servedClusters(store).flatMap((each): WantedService[] => {
-    const shared = { cluster: each.resourceId, port: engineNamed(each.engine).defaultPort }
+    const shared = { owner: each.name, cluster: each.resourceId, port: engineNamed(each.engine).defaultPort }
     const writer = { ...shared, name: writerService(each), target: { type: 'writer' } } as const
     return isDsql(each) ? [writer] : [writer, { ...shared, name: readerService(each), target: { type: 'reader' } }]
   })
@@ -49,6 +49,7 @@ function wantedServices(store: ControlStore): WantedService[] {
       ({ proxy, endpoint: { name, resourceId } }): WantedService => ({
         name: name === DEFAULT_NAME ? `${proxy.name}-proxy` : `${proxy.name}-${name}-proxy`,
         port: engineNamed(proxy.engine).defaultPort,
+        owner: proxy.name,
         cluster: proxy.resourceId,
         target: { type: 'proxy', resourceId },
       }),
@@ -62,10 +63,12 @@ const nameOf = ({ metadata }: V1Service | V1Secret): string => metadata?.name ??
 async function writeService({ client, release, metadata }: Pass, planned: PlannedService, now: V1Service | undefined) {
   const [first, ...others] = now?.spec?.ports ?? []
   const ports = { port: planned.port, targetPort: planned.fixedPort.port }
-  if (first?.port === ports.port && first.targetPort === ports.targetPort) return
+  const selector = labelsOf(release, 'host')
+  const isCurrent = first?.port === ports.port && first.targetPort === ports.targetPort
+  if (isCurrent && isDeepStrictEqual({ ...now?.spec?.selector }, selector)) return
   const spec = {
     ...now?.spec,
-    selector: labelsOf(release, 'host'),
+    selector,
     ports: [{ name: 'sql', ...first, ...ports }, ...others],
   }
   await client.write('Service', planned.name, { metadata: now?.metadata ?? metadata, spec })
@@ -91,9 +94,8 @@ async function keepServices(pass: Pass): Promise<Set<string>> {
   const withPort = new Set<string>()
   const working = new Set<string>()
   for (const planned of services) {
-    const { name, state, fixedPort } = planned
-    const isSet = state === 'set' || (await attempt(`Service ${name}`, () => region.setPort(fixedPort)))
-    if (!isSet && state === 'missing') continue
+    const { name, isSet, fixedPort } = planned
+    if (!isSet && !(await attempt(`Service ${name}`, () => region.setPort(fixedPort)))) continue
     withPort.add(name)
     if (await attempt(`Service ${name}`, () => writeService(pass, planned, listed.get(name)))) working.add(name)
   }
@@ -114,7 +116,11 @@ async function keepSecrets(pass: Pass, services: ReadonlySet<string>): Promise<v
     const name = appSecretName(cluster)
     const now = listed.get(name)
     listed.delete(name)
-    if (now === undefined && !(services.has(writerService(cluster)) && region.hasAvailableInstance(cluster))) continue
+    if (now === undefined && !(services.has(writerService(cluster)) && region.hasAvailableInstance(cluster))) {
+      const problem = region.startProblem(cluster)
+      if (problem !== undefined) pass.report(`cluster ${cluster.name} does not start: ${problem}`)
+      continue
+    }
     const data = secretData(appSecret(release, cluster, region.authorities()))
     if (isDeepStrictEqual(data, { ...now?.data })) continue
     await attempt(`Secret ${name}`, () => client.write('Secret', name, { metadata: now?.metadata ?? metadata, data }))

@@ -18,9 +18,13 @@ export interface RegionHosts {
 
 export interface ControlledRegion {
   readonly store: ControlStore
+  /** The name of the region, as in its ARNs. */
+  readonly name: string
   hosts(): RegionHosts
   /** PEM */
   authorities(): string
+  /** Returns the last failure of its writer. */
+  startProblem(cluster: ClusterRecord): string | undefined
   hasAvailableInstance(cluster: ClusterRecord): boolean
   /** Converts the region of a single host, which ends this controller. Otherwise it sees to six copies. @returns whether hosts can join */
   prepareForHosts(address: string): Promise<boolean>

@@ -56,7 +56,7 @@ export class Controller {
     const pass: Pass = {
       ...{ release, client, region },
       metadata: { labels: labelsOf(release, 'connection'), ownerReferences },
-      report: (problem) => problems.push(problem),
+      report: (problem) => problems.push(problem.replaceAll('\n', ' ')),
       attempt: async (what, step) => {
         signal.throwIfAborted()
         try {
@@ -64,7 +64,7 @@ export class Controller {
           return true
         } catch (error) {
           if (error instanceof KubernetesError && error.code === 'Unreachable') throw error
-          problems.push(`${what}: ${messageOf(error)}`)
+          pass.report(`${what}: ${messageOf(error)}`)
           return false
         }
       },
@@ -91,7 +91,7 @@ export class Controller {
     const before = stored && parseRecord(stored.data)
     const { authority, machines, joined } = this.#region.hosts()
     const record: RegionRecord = {
-      ...{ authority, joined, hosts: machines.map((each) => each.name) },
+      ...{ name: this.#region.name, authority, joined, hosts: machines.map((each) => each.name) },
       pods: authority === '' ? [hostname()] : machines.map(({ address }) => address.replace(/\..*/, '')),
       problems: problems ?? before?.problems ?? [],
     }

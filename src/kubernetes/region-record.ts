@@ -2,6 +2,7 @@
 import { integer } from '../system/text/json-fields.ts'
 
 export interface RegionRecord {
+  readonly name: string
   /** `authorityHash` of the CA of its hosts, which a restored region does not share; empty with a single host. */
   readonly authority: string
   readonly hosts: readonly string[]
@@ -17,6 +18,7 @@ const split = (text: string | undefined, separator: string): string[] => text?.s
 
 /** @throws SystemError `InvalidField` */
 export const parseRecord = (data: Readonly<Record<string, string>> = {}): RegionRecord => ({
+  name: data.name ?? '',
   authority: data.authority ?? '',
   hosts: split(data.hosts, ' '),
   pods: split(data.pods, ' '),
@@ -24,7 +26,15 @@ export const parseRecord = (data: Readonly<Record<string, string>> = {}): Region
   problems: split(data.problems, '\n'),
 })
 
-export const formatRecord = ({ authority, hosts, pods, joined, problems }: RegionRecord): Record<string, string> => ({
+export const formatRecord = ({
+  name,
+  authority,
+  hosts,
+  pods,
+  joined,
+  problems,
+}: RegionRecord): Record<string, string> => ({
+  name,
   authority,
   hosts: hosts.join(' '),
   pods: pods.join(' '),

@@ -8,10 +8,17 @@ import { planServices, type ServiceSituation, type WantedService } from './servi
 const RELEASE = { name: 'db', namespace: 'apps', domain: 'cluster.local' }
 const WRITER = { type: 'writer' } as const
 
-const wanted = (name: string, cluster: string): WantedService => ({ name, cluster, target: WRITER, port: 5432 })
+const wanted = (name: string, cluster: string): WantedService => ({
+  name,
+  owner: name,
+  cluster,
+  target: WRITER,
+  port: 5432,
+})
 const port = (number: number, service: string, cluster: string, ...names: string[]): FixedPortRecord => ({
   ...{ port: number, bind: 'all', healthPort: null, cluster, target: WRITER },
   names: [...serviceNames(RELEASE, service), ...names],
+  service: { owner: service, names: serviceNames(RELEASE, service) },
 })
 const own = (name: string, targetPort: number) => ({ name, isOwn: true, targetPorts: [targetPort] })
 const plan = (situation: Partial<ServiceSituation>) =>
@@ -22,30 +29,19 @@ describe('the Services of a release', () => {
     const { services, unusedPorts } = plan({
       wanted: [wanted('new-rw', 'n')],
       existing: [own('deleted-rw', 20_000), { name: 'balancer', isOwn: false, targetPorts: [80, 20_004] }],
-      ports: [{ ...port(20_001, '', 'n'), healthPort: 20_002, names: ['db.example.com'] }],
+      ports: [{ port: 20_001, bind: 'all', healthPort: 20_002, cluster: 'n', target: WRITER, names: [] }],
       reserved: new Set([20_003]),
     })
     assert.deepEqual(services[0]?.fixedPort, port(20_005, 'new-rw', 'n'))
     assert.deepEqual(unusedPorts, [])
   })
 
-  it("keep the port of a renamed cluster, with the operator's names", () => {
-    const { services } = plan({ wanted: [wanted('b-rw', 'c')], ports: [port(20_005, 'a-rw', 'c', 'db.example.com')] })
-    assert.deepEqual(services[0]?.fixedPort, port(20_005, 'b-rw', 'c', 'db.example.com'))
-    assert.equal(services[0]?.state, 'outdated')
-  })
-
-  it("keep production's port in a switchover, and close green's once its Service is gone", () => {
-    const after = {
-      wanted: [wanted('shop-rw', 'g')],
-      ports: [port(20_000, 'green-rw', 'g'), port(20_001, 'shop-rw', 'g')],
-    }
-    const first = plan({ ...after, existing: [own('green-rw', 20_000), own('shop-rw', 20_001)] })
-    assert.deepEqual(
-      [first.services[0]?.fixedPort.port, first.services[0]?.state, first.unusedPorts],
-      [20_001, 'set', []],
-    )
-    assert.deepEqual(plan({ ...after, existing: [own('shop-rw', 20_001)] }).unusedPorts, [20_000])
+  it("keep their port with the operator's names, and close another one once its Service is gone", () => {
+    const kept = port(20_001, 'a-rw', 'c', 'db.example.com')
+    const after = { wanted: [wanted('a-rw', 'c')], ports: [port(20_000, 'b-rw', 'c'), kept] }
+    const { services, unusedPorts } = plan({ ...after, existing: [own('b-rw', 20_000), own('a-rw', 20_001)] })
+    assert.deepEqual([services[0]?.fixedPort, services[0]?.isSet, unusedPorts], [kept, true, []])
+    assert.deepEqual(plan({ ...after, existing: [own('a-rw', 20_001)] }).unusedPorts, [20_000])
   })
 
   it('take no name that another Service has, or that is too long', () => {
@@ -73,7 +69,7 @@ describe('the Services of a release', () => {
           existing: services.map((each) => own(each.name, each.fixedPort.port)),
         }
         assert.equal(new Set(state.ports.map((each) => each.port)).size, now.length)
-        assert(plan({ ...state, wanted: now }).services.every(({ state }) => state === 'set'))
+        assert(plan({ ...state, wanted: now }).services.every(({ isSet }) => isSet))
       }
     }
     fc.assert(fc.property(fc.array(clusters), settles))

@@ -7,12 +7,13 @@ import { isLabel } from '../gateway/endpoint-name.ts'
 import type { FixedPortRecord } from '../records/clusters/fixed-port-records.ts'
 import { type Release, serviceNames } from './release.ts'
 
-/** The range ends below the ephemeral ports of Linux. */
+/** The NetworkPolicy opens 10,000 ports from here, which end below the ephemeral ports of Linux. */
 const FIRST_PORT = 20_000
-const LAST_PORT = 29_999
 
 export interface WantedService extends Pick<FixedPortRecord, 'cluster' | 'target'> {
   readonly name: string
+  /** The name of the cluster or proxy. */
+  readonly owner: string
   /** The port for clients. */
   readonly port: number
 }
@@ -26,8 +27,8 @@ export interface ExistingService {
 
 export interface PlannedService extends WantedService {
   readonly fixedPort: FixedPortRecord
-  /** `outdated`: the port leads to the right endpoint, but has other names or addresses. */
-  readonly state: 'set' | 'outdated' | 'missing'
+  /** Whether the region has that port already. */
+  readonly isSet: boolean
 }
 
 export interface ServicePlan {
@@ -46,21 +47,9 @@ export interface ServiceSituation {
   readonly reserved: ReadonlySet<number>
 }
 
-/** Returns the Service whose names a port has; undefined if the operator has set the port. */
-function serviceOf(release: Release, { port, names }: FixedPortRecord): string | undefined {
-  if (port < FIRST_PORT || port > LAST_PORT) return undefined
-  return names.find((name) => serviceNames(release, name).every((each) => names.includes(each)))
-}
-
-/** The operator may have added names, such as that of a load balancer. */
-function namesFor(release: Release, service: string, port: FixedPortRecord | undefined): string[] {
-  const former: readonly string[] = serviceNames(release, (port && serviceOf(release, port)) ?? service)
-  return [...serviceNames(release, service), ...(port?.names ?? []).filter((name) => !former.includes(name))]
-}
-
 export function planServices(release: Release, { wanted, existing, ports, reserved }: ServiceSituation): ServicePlan {
   const own = Map.groupBy(
-    ports.filter((port) => serviceOf(release, port) !== undefined),
+    ports.filter((port) => port.service !== undefined),
     ({ cluster }) => cluster,
   )
   const referenced = existing.flatMap(({ isOwn, targetPorts }) => (isOwn ? targetPorts : []))
@@ -71,7 +60,7 @@ export function planServices(release: Release, { wanted, existing, ports, reserv
   const [services, problems]: [PlannedService[], string[]] = [[], []]
   let free = FIRST_PORT
   for (const service of wanted) {
-    const { name, cluster, target } = service
+    const { name, owner, cluster, target } = service
     if (!isLabel(name) || names.has(name)) {
       problems.push(
         `there is no Service ${name}, as ${isLabel(name) ? 'another one has that name' : 'the name is too long'}`,
@@ -79,15 +68,16 @@ export function planServices(release: Release, { wanted, existing, ports, reserv
       continue
     }
     names.add(name)
-    const candidates = (own.get(cluster) ?? []).filter((each) => isDeepStrictEqual(each.target, target))
-    const kept = candidates.find((each) => serviceOf(release, each) === name) ?? candidates[0]
+    const kept = own
+      .get(cluster)
+      ?.find((each) => isDeepStrictEqual(each.target, target) && each.service?.names[0] === name)
     while (taken.has(free)) free++
-    const fixedPort: FixedPortRecord = {
-      ...{ port: kept?.port ?? free++, bind: 'all', healthPort: kept?.healthPort ?? null, cluster, target },
-      names: namesFor(release, name, kept),
+    const dnsNames = serviceNames(release, name)
+    const fixedPort: FixedPortRecord = kept ?? {
+      ...{ port: free++, bind: 'all', healthPort: null, cluster, target, names: dnsNames },
+      service: { owner, names: dnsNames },
     }
-    const isSet = kept?.bind === 'all' && serviceOf(release, kept) === name
-    services.push({ ...service, fixedPort, state: isSet ? 'set' : kept === undefined ? 'missing' : 'outdated' })
+    services.push({ ...service, fixedPort, isSet: kept !== undefined })
   }
   const used = new Set([...referenced, ...services.map(({ fixedPort }) => fixedPort.port)])
   return {

@@ -11,7 +11,7 @@ export type Disk =
 export interface PodSituation {
   readonly ordinal: number
   readonly disk: Disk
-  readonly record: Omit<RegionRecord, 'problems'> | undefined
+  readonly record: Omit<RegionRecord, 'name' | 'problems'> | undefined
   /** The number of hosts in the values. Only an empty disk needs it. */
   readonly wantedHosts: number
   /** The states of the other pods that respond. A member does not ask. */

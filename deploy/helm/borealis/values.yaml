@@ -11,7 +11,7 @@ image:
 # 1 or 3. Three hosts keep six copies, and survive the loss of any one.
 hosts: 1
 
-# The name of a new region, as in its ARNs.
+# The name of the region, as in its ARNs. It cannot be changed later.
 region: local-1
 
 # Clusters to create, with these defaults. Removing an entry or one of its values changes nothing.

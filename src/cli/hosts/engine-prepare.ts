@@ -2,7 +2,8 @@
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { ENGINES, engineNamed } from '../../engine/engines.ts'
+import { ENGINE_MAJOR as DSQL_MAJOR } from '../../control/dsql/dsql-commands.ts'
+import { DEFAULT_ENGINE, ENGINES, engineNamed } from '../../engine/engines.ts'
 import { enginesFolder } from '../../engine/installation/engines-folder.ts'
 import { syncFolder } from '../../engine/installation/installation-folder.ts'
 import { installDuckDb } from '../../engine/packages/duckdb.ts'
@@ -32,6 +33,7 @@ export async function prepare({ positionals, values }: Inputs<typeof definition>
   const directory = parsePath(positionals[0])
   const builds = [
     ...ENGINES.map((engine) => ({ engine, version: engine.versions.select().name })),
+    { engine: DEFAULT_ENGINE, version: DEFAULT_ENGINE.versions.select(DSQL_MAJOR).name },
     ...values.also.map(parseBuild),
   ]
   if (existsSync(directory) && (await readdir(directory)).length > 0)

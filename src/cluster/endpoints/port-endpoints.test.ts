@@ -8,7 +8,7 @@ import { EndpointPublisher } from '../reconcile/endpoint-publisher.ts'
 import type { PublishedEndpoint } from './endpoint-admission.ts'
 import { fixedPortTokenHosts } from './port-endpoints.ts'
 
-it('fixed ports stay with their endpoints, and keep clusters from their numbers', async (context) => {
+it('fixed ports stay with their endpoints, except those of Services, and keep clusters from their numbers', async (context) => {
   await using region = await FakeRegion.start({ writesData: false })
   const { control, store } = region
   region.createCluster('demo', 2)
@@ -26,6 +26,8 @@ it('fixed ports stay with their endpoints, and keep clusters from their numbers'
   const cluster = store.cluster('demo')!.resourceId
   for (const [i, target] of targets.entries())
     putFixedPort(store, { port: 6001 + i, bind: 'all', healthPort: 8008, cluster, target, names: [] })
+  const service = { owner: 'demo', names: ['demo-rw'] }
+  putFixedPort(store, { port: 6005, bind: 'all', healthPort: null, cluster, target: targets[0]!, names: [], service })
 
   let latest = ''
   const publish = async (all: readonly PublishedEndpoint[]): Promise<void> => {
@@ -38,7 +40,10 @@ it('fixed ports stay with their endpoints, and keep clusters from their numbers'
   const publisher = new EndpointPublisher({ control, names })
   context.after(() => publisher.leave())
   await publisher.start()
-  assert.equal(latest, '6001 writer demo, 6002 reader demo, 6003 custom reports, 6004 instance demo-2')
+  assert.equal(
+    latest,
+    '6001 writer demo, 6005 writer demo, 6002 reader demo, 6003 custom reports, 6004 instance demo-2',
+  )
 
   for (const port of [6001, 8008])
     assert.throws(() => control.modifyCluster('demo', { port }, true), { code: 'InvalidValue' })

@@ -16,6 +16,11 @@ export interface FixedPortRecord extends FixedPort {
   readonly target: PortTarget
   /** DNS names and IP addresses of load balancers, for certificates and IAM tokens. */
   readonly names: readonly string[]
+  /**
+   * Set for the port behind a Service of Kubernetes, with the names of that. The port ends when its cluster or proxy is no longer
+   * called `owner`: the Service's clients must not reach a renamed cluster, however late Kubernetes learns of it.
+   */
+  readonly service?: { readonly owner: string; readonly names: readonly string[] }
 }
 
 /** Returns the present name of the port's cluster or proxy. */
@@ -24,8 +29,10 @@ export const ownerName = (store: ControlStore, { cluster: id, target }: FixedPor
 
 const proxyOf = (store: ControlStore, id: string) => store.proxies().find(({ resourceId }) => resourceId === id)
 
-/** Returns the present name of the port's endpoint; undefined if that was deleted. */
-export function targetName(store: ControlStore, { cluster: id, target }: FixedPortRecord): string | undefined {
+/** Returns the present name of the port's endpoint; undefined if the port has ended. */
+export function targetName(store: ControlStore, record: FixedPortRecord): string | undefined {
+  const { cluster: id, target, service } = record
+  if (service !== undefined && service.owner !== ownerName(store, record)) return undefined
   if (target.type === 'proxy')
     return proxyOf(store, id)?.endpoints.find(({ resourceId }) => resourceId === target.resourceId)?.name
   const cluster = store.clusterById(id)?.name

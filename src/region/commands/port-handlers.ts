@@ -169,8 +169,13 @@ export async function setPortRecord(region: Region, record: FixedPortRecord): Pr
   )
 }
 
-export const setPort = async (region: Region, request: PortRequest): Promise<PortStatus> =>
-  setPortRecord(region, parseRequest(region, request))
+/** The port of a Service keeps what that needs. */
+export async function setPort(region: Region, request: PortRequest): Promise<PortStatus> {
+  const record = parseRequest(region, request)
+  const { service } = fixedPorts(region.store).find(({ port }) => port === record.port) ?? {}
+  const kept = service && ({ service, bind: 'all', names: [...new Set([...service.names, ...record.names])] } as const)
+  return setPortRecord(region, { ...record, ...kept })
+}
 
 /** @returns the hosts that have not confirmed that the port is closed @throws UserError */
 export async function removePort(region: Region, port: number): Promise<string[]> {

@@ -16,6 +16,7 @@ function controlled(region: Region, say: (line: string) => void): ControlledRegi
   const { home, store, control, machines } = region
   return {
     store,
+    name: control.region,
     hosts: () => {
       const list = machineList(store.database)
       const isWorking = (name: string) =>
@@ -25,6 +26,10 @@ function controlled(region: Region, say: (line: string) => void): ControlledRegi
       return { authority: authority ?? '', machines: machines.list(), working, joined: list?.joined ?? 1 }
     },
     authorities: () => region.authority.certificate,
+    startProblem: ({ writer }) => {
+      const instance = store.instance(writer ?? '')
+      return instance && (instance.failure ?? control.failingStep(instance)?.message)
+    },
     hasAvailableInstance: ({ name }) => store.instancesOf(name).some((each) => control.isAvailable(each)),
     prepareForHosts: async (address) => {
       if (readMembership(home) === undefined)

@@ -102,6 +102,7 @@ it('a user with rds_iam logs in with a token, and not with a password or a token
         'TCP --listen',
         'TCP the ports of port set',
         'TCP their --health-port',
+        'TCP BOREALIS_PROBES',
         'TCP BOREALIS_EXTERNAL_RANGE',
         'TCP, UDP BOREALIS_EXTERNAL_DNS',
         // Only a region with several hosts or a paired region has these.

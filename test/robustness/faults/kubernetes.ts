@@ -17,7 +17,7 @@ const limit = ({ values }: KubernetesRelease, pauseMsMax: number): Disruption =>
 
 const podNames = ({ values }: KubernetesRelease) => Array.from({ length: values.hosts }, (_, i) => `db-${i}`)
 
-async function containerOf(release: KubernetesRelease, pod: string): Promise<string> {
+export async function containerOf(release: KubernetesRelease, pod: string): Promise<string> {
   return (await release.get('pod', pod)).status.containerStatuses[0].containerID.replace('containerd://', '')
 }
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { inRescueMode, loseDisks, untilFailed } from '../faults/kubernetes.ts'
+import { containerOf, inRescueMode, loseDisks, untilFailed } from '../faults/kubernetes.ts'
 import { Ledger } from '../ledger.ts'
 import {
   CLUSTERS,
@@ -61,6 +61,8 @@ async function runFirstQuery(release: KubernetesRelease): Promise<string> {
   return release.kubectl('logs', 'first-query')
 }
 
+const RENAME = ['borealis', 'cluster', 'modify', 'notes', '--rename', 'notes-old']
+
 const untilProblem = (release: KubernetesRelease, problem: RegExp) =>
   release.until(`${problem}`, async () => problem.test((await release.get('configmap', 'db-region')).data.problems))
 
@@ -109,17 +111,24 @@ export const lifecycle: ReleaseWorkload = (release) => {
   const borealis = (...args: string[]) => release.borealis('db-0', ...args)
   return {
     checks: {
-      async 'a restored cluster takes the Services of the damaged one in a swap, and keeps none after its deletion'() {
+      async 'a restored cluster takes the Services of the damaged one in a swap, and loses them in a rename'() {
         await borealis('cluster', 'create', 'notes', '--readers', '0')
         await release.sql('notes', 'CREATE TABLE kept AS SELECT 7')
         await borealis('cluster', 'clone', 'notes', 'restored')
         await release.sql('notes', 'DROP TABLE kept')
         assert.deepEqual(await release.sql('restored', 'TABLE kept'), [7])
         const { spec } = await release.get('service', 'notes-rw')
+        const container = await containerOf(release, 'db-0')
         await borealis('cluster', 'swap', 'notes', 'restored')
         assert.deepEqual(await release.sql('notes', 'TABLE kept'), [7])
         assert.deepEqual((await release.get('service', 'notes-rw')).spec, spec)
-        for (const name of ['restored', 'notes']) await borealis('cluster', 'delete', name)
+        // The controller cannot act in between.
+        await release.node.run(['pkill', '-STOP', '-x', 'kube-apiserver'])
+        await release.node.run(['ctr', '--namespace=k8s.io', 'tasks', 'exec', '--exec-id=rename', container, ...RENAME])
+        await assert.rejects(release.connect('notes'), /ECONNREFUSED/)
+        await release.node.run(['pkill', '-CONT', '-x', 'kube-apiserver'])
+        assert.deepEqual(await release.sql('notes-old', 'TABLE kept'), [7])
+        for (const name of ['restored', 'notes-old']) await borealis('cluster', 'delete', name)
         const isGone = async () =>
           !/notes|restored/.test((await release.kubectl('get', 'services,secrets')) + (await borealis('port', 'list')))
         await release.until('Services, Secrets and ports are gone', isGone)
@@ -152,6 +161,18 @@ export const lifecycle: ReleaseWorkload = (release) => {
         release.values.clusters.pop()
         await release.helm()
         await untilProblem(release, /^$/)
+      },
+      async 'the values cannot rename the region, and a version that the image lacks is reported'() {
+        await assert.rejects(release.helm('--set=region=eu-west-1'), /the region is called local-1/)
+        await release.helm('--set=clusters[2].name=older', '--set-string=clusters[2].version=14')
+        await untilProblem(release, /cluster older does not start: .*not installed/)
+        await release.helm()
+        await borealis('cluster', 'delete', 'older')
+      },
+      async 'a DSQL cluster starts without a download, and gets its Secret'() {
+        const [id] = /\b[a-z\d]{26}\b/.exec(await borealis('dsql', 'create', 'ledger'))!
+        assert.equal((await release.secret(`dsql-${id}-app`)).host, `dsql-${id}-rw`)
+        await borealis('dsql', 'delete', id)
       },
       async "another account's cluster gets no Service"() {
         await borealis('account', 'create', 'staging')

@@ -12,8 +12,14 @@
 {{- $names = append $names .name }}
 {{- end }}
 
+{{- $record := lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-region" $name) }}
+{{- $region := dig "data" "name" .Values.region $record }}
+{{- if ne $region .Values.region }}
+{{- fail (printf "the region is called %s, which cannot be changed: set region to that" $region) }}
+{{- end }}
+
 {{- if not .Values.rescue }}
-{{- $pods := dig "data" "pods" "" (lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-region" $name)) }}
+{{- $pods := dig "data" "pods" "" $record }}
 {{- if and (eq (int .Values.hosts) 1) $pods (ne $pods (printf "%s-0" $name)) }}
 {{- fail (printf "the region runs on %s: remove all hosts but that of %s-0 before you set hosts to 1" $pods $name) }}
 {{- end }}
