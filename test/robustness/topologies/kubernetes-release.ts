@@ -88,10 +88,8 @@ export class KubernetesRelease implements Topology {
   }
 
   static withHosts = (hosts: number) => async (): Promise<KubernetesRelease> => {
-    const image = await imageArchive()
-    const release = new KubernetesRelease(await TestNode.start(), hosts)
-    await release.node.importImage(image)
-    return release
+    await imageArchive()
+    return new KubernetesRelease(await TestNode.start(), hosts)
   }
 
   kubectl(...args: readonly string[]): Promise<string> {
@@ -224,6 +222,7 @@ export class KubernetesRelease implements Topology {
   }
 
   async start(): Promise<void> {
+    await this.node.importImage(await imageArchive())
     const disks = Array.from({ length: DISKS }, (_, i) => disk(`disk-${i}`, 'disks', 'ReadWriteOnce'))
     await this.apply(...disks, disk('backups', 'shared', 'ReadWriteMany'), BACKUP_CLAIM)
     await this.helm()

@@ -172,7 +172,7 @@ export const lifecycle: ReleaseWorkload = (release) => {
       async 'a DSQL cluster starts without a download, and gets its Secret'() {
         const [id] = /\b[a-z\d]{26}\b/.exec(await borealis('dsql', 'create', 'ledger'))!
         assert.equal((await release.secret(`dsql-${id}-app`)).host, `dsql-${id}-rw`)
-        await borealis('dsql', 'delete', id)
+        await borealis('dsql', 'delete', id, '--force')
       },
       async "another account's cluster gets no Service"() {
         await borealis('account', 'create', 'staging')
