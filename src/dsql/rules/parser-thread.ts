@@ -6,7 +6,7 @@ import { Worker } from 'node:worker_threads'
 let preloaded = new Map<string, unknown>()
 
 /** Runs in the thread from its source text, so it can refer to nothing outside itself. */
-function boot(): void {
+function boot(load: (url: string) => Promise<unknown>): void {
   const fs = process.getBuiltinModule('node:fs')
   const { parentPort, workerData } = process.getBuiltinModule('node:worker_threads')
   const { url, cache, isPreload } = workerData
@@ -22,14 +22,15 @@ function boot(): void {
   const { readFileSync } = fs
   const read = (path: string, options: never) => cached(`read ${path}`, () => readFileSync(path, options))
   Object.assign(fs, { readFileSync: read })
-  void import(url).then(() => isPreload && parentPort?.postMessage(cache))
+  void load(url).then(() => isPreload && parentPort?.postMessage(cache))
 }
 
 export function startParserThread(isPreload = false): Worker {
   const workerData = { url: new URL('parser-worker.ts', import.meta.url).href, cache: preloaded, isPreload }
   // Node would read the modules that `execArgv` and `NODE_OPTIONS` of this process import.
   const env = { ...process.env, NODE_OPTIONS: '' }
-  return new Worker(`(${boot})()`, { eval: true, name: 'parser', execArgv: [], env, workerData })
+  // The compiler would give an `import()` in `boot` a helper function that the thread lacks.
+  return new Worker(`(${boot})((url) => import(url))`, { eval: true, name: 'parser', execArgv: [], env, workerData })
 }
 
 /** Runs a thread once, and keeps what it has read for later ones. */

@@ -111,6 +111,8 @@ function checkRegion(install: Install, packed: string): void {
       run(project, [...borealis, 'up', '--detach', '--readers', '0'], home)
       const answer = run(project, [...borealis, 'psql', 'demo', '-Atc', 'SELECT 6 * 7'], home)
       assert.equal(answer.trim(), '42')
+      run(project, [...borealis, 'dsql', 'create', 'ledger'], home)
+      assert.equal(run(project, [...borealis, 'dsql', 'psql', 'ledger', '-Atc', 'SELECT 7'], home).trim(), '7')
       assert.match(run(project, [...borealis, 'cluster', 'url', 'demo', '--format', 'prisma'], home), /client\.ts"/)
       run(project, [process.execPath, '--eval', LOAD_CONSOLE, run(project, [...borealis, 'console'], home).trim()])
     } finally {
