@@ -41,6 +41,7 @@ export async function runHost(options: UpOptions): Promise<void> {
   using probes = process.env.BOREALIS_PROBES
     ? await (await import('./probes.ts')).Probes.open(process.env.BOREALIS_PROBES)
     : undefined
+  // A wrong value must stop the start, not a manager.
   configuredRelease()
   const membership = readMembership(home)
   if (membership !== undefined) await (await import('../../region/hosts/own-address.ts')).checkOwnHome(home, membership)

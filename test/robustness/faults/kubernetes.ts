@@ -6,7 +6,7 @@ import { type Disruption, IMAGE, isReady, type KubernetesRelease } from '../topo
 
 type ReleaseFault = Fault<KubernetesRelease, Disruption>
 
-/** The limits are for two CPUs for each host and for Kubernetes. With two in all, the idle processes already take two thirds. */
+/** The limits are for two CPUs for each host and for Kubernetes. With two in all, up to two thirds are in use before any fault. */
 const SLOWDOWN = Math.max(1, 8 / availableParallelism())
 const PLANNED_MS_MAX = 5000 * SLOWDOWN
 const KILLED_MS_MAX = 15_000 * SLOWDOWN
