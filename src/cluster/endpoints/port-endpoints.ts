@@ -50,8 +50,8 @@ export function fixedPortHosts(
 
 /**
  * Lists the `HOST:PORT` that IAM tokens may have at the fixed ports of a cluster or proxy. Clusters share hosts and load balancers, so
- * the port keeps one of them from using a token that it has received for another. A name of its own also has the engine's usual port,
- * as a Service of Kubernetes does.
+ * the port keeps one of them from using a token that it has received for another. An unshared name is also valid with the engine's
+ * default port, which Kubernetes Services use.
  */
 export function fixedPortTokenHosts(
   store: ControlStore,

@@ -92,7 +92,7 @@ export class HostTable {
     if (portsOf(this.#fixedPorts).some((each) => !before.has(each))) this.refresh()
   }
 
-  /** Hosts with DNS names take their ports to their next IP addresses. */
+  /** Lists the ports at the hosts' current IP addresses, which can change for a host with a DNS name. */
   #placeFixedPorts(): void {
     const request = this.#published
     if (request === undefined) return

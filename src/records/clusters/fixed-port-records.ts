@@ -17,7 +17,7 @@ export interface FixedPortRecord extends FixedPort {
   /** DNS names and IP addresses of load balancers, for certificates and IAM tokens. */
   readonly names: readonly string[]
   /**
-   * Set for the port behind a Service of Kubernetes, with the names of that. The port ends when its cluster or proxy is no longer
+   * Set for the port behind a Kubernetes Service; `names` are its DNS names. The port closes when its cluster or proxy is no longer
    * called `owner`: the Service's clients must not reach a renamed cluster, however late Kubernetes learns of it.
    */
   readonly service?: { readonly owner: string; readonly names: readonly string[] }
@@ -29,7 +29,7 @@ export const ownerName = (store: ControlStore, { cluster: id, target }: FixedPor
 
 const proxyOf = (store: ControlStore, id: string) => store.proxies().find(({ resourceId }) => resourceId === id)
 
-/** Returns the present name of the port's endpoint; undefined if the port has ended. */
+/** Returns the present name of the port's endpoint; undefined if it was deleted, or its Service's owner renamed. */
 export function targetName(store: ControlStore, record: FixedPortRecord): string | undefined {
   const { cluster: id, target, service } = record
   if (service !== undefined && service.owner !== ownerName(store, record)) return undefined

@@ -169,7 +169,7 @@ export async function setPortRecord(region: Region, record: FixedPortRecord): Pr
   )
 }
 
-/** The port of a Service keeps what that needs. */
+/** The port behind a Kubernetes Service keeps its binding and the Service's DNS names. */
 export async function setPort(region: Region, request: PortRequest): Promise<PortStatus> {
   const record = parseRequest(region, request)
   const { service } = fixedPorts(region.store).find(({ port }) => port === record.port) ?? {}
