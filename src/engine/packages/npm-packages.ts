@@ -13,12 +13,15 @@ export interface NpmPackage {
 
 /** Enough for 70 MB over a slow connection. If the connection fails, npm gives up earlier. */
 const INSTALL_DEADLINE_MS = 600_000
+const FILE_ERRORS = ['EACCES', 'EPERM', 'EROFS', 'ENOSPC', 'EDQUOT', 'ENOTDIR']
 
 /** Explains npm's error code. The rest of its output is omitted, as it contains the address of the registry. */
 function npmProblem({ errors }: ProgramEnd): string {
   const code = /npm (?:error|ERR!) code (\w+)/.exec(errors)?.[1] ?? 'no error code'
   if (code === 'EINTEGRITY') return 'the downloaded package has a wrong checksum (EINTEGRITY)'
   if (code === 'E404' || code === 'ETARGET') return `the npm registry does not have the package (${code})`
+  if (FILE_ERRORS.includes(code))
+    return `npm could not write its files (${code}): check the permissions and free space of the home and of npm's cache`
   return `npm could not download it (${code}): check the connection to the npm registry (npm ping)`
 }
 
