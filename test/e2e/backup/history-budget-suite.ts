@@ -139,7 +139,7 @@ export function historyBudgetSuite(engine: 'postgres' | 'mysql'): void {
     await home.up()
     await slowly('the earliest time moves', async () => (await shop.earliest()) > second.time)
     await refused(/needs a backup store/, 'cluster', 'modify', 'shop', '--history-budget', 'auto')
-    await refused(/cluster branch shop NEW --at/, 'diff', 'shop', '--from', first.time)
+    await refused(/cluster clone shop NEW --at/, 'diff', 'shop', '--from', first.time)
   })
 
   it('offers the times before the backtrack again when the region returns to its store', async () => {
