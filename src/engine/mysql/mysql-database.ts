@@ -40,7 +40,7 @@ import { prepareTables, REOPEN_TABLES } from './logs/log-table.ts'
 import { CopyProcess } from './parallel-query/copy/copy-process.ts'
 import { auditedLogSettings, ownParameters, serverParameters } from './parameters/audit-parameters.ts'
 import { changedSettings } from './parameters/changed-settings.ts'
-import { withCharacterSet } from './parameters/character-set.ts'
+import { COLLATION, withCharacterSet } from './parameters/character-set.ts'
 import {
   readableFolder,
   temporaryFilesFolder,
@@ -50,7 +50,7 @@ import {
 import { withOptions } from './parameters/connection-character-sets.ts'
 import { hasParallelQuery } from './parameters/parallel-query.ts'
 import { REDO_CAPACITY, redoBytesFor, THREAD_CONCURRENCY } from './parameters/redo-capacity.ts'
-import { refusedParameters, withdrawnParameters } from './parameters/refused-parameters.ts'
+import { omittedParameters, refusedParameters } from './parameters/refused-parameters.ts'
 import { bufferPoolBytes, ISOLATED } from './parameters/settings.ts'
 import { MysqlServer } from './process/mysql-server.ts'
 import { StartGate } from './process/start-gate.ts'
@@ -221,6 +221,7 @@ export class MysqlDatabase implements DatabaseEngine {
 
   get report(): EngineReport {
     const { position, connections, streaming, lagMs, rebuildReason } = this.#figures
+    const { parameters } = this.#changes
     return {
       answeredAtMs: this.#running?.server.answeredAtMs ?? this.#starting?.answeredAtMs ?? null,
       position,
@@ -230,7 +231,10 @@ export class MysqlDatabase implements DatabaseEngine {
       lagMs,
       activity: this.#running?.activity.activity ?? null,
       rebuildReason,
-      refusedParameters: this.#refused && [...this.#refused, ...withdrawnParameters(this.#changes.parameters)],
+      refusedParameters: this.#refused && [
+        ...this.#refused.filter(({ name, value }) => parameters[name] === value),
+        ...omittedParameters(parameters),
+      ],
       source: this.#source,
       sqlRequests: this.#proxy?.requests ?? [],
       group: this.group?.report,
@@ -316,8 +320,8 @@ export class MysqlDatabase implements DatabaseEngine {
 
   #serverParameters(parameters: EngineChanges['parameters']): EngineChanges['parameters'] {
     const accepted = { ...parameters }
-    for (const { name } of withdrawnParameters(parameters)) delete accepted[name]
-    const completed = this.#defaultsToUtf8mb4 ? withCharacterSet(accepted) : accepted
+    for (const { name } of omittedParameters(parameters)) delete accepted[name]
+    const completed = this.#defaultsToUtf8mb4 || COLLATION in accepted ? withCharacterSet(accepted) : accepted
     return this.#access.override(serverParameters(withSafeDefaultEngines(completed), this.#instance.paths))
   }
 

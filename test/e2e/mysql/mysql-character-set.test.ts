@@ -48,6 +48,7 @@ for (const series of ['8.0', '8.4', '9.7'])
     })
 
     it('returns for connections when their parameters are reset', async () => {
+      await server.restartAs({ parameters: { character_set_server: 'latin1' } })
       await server.engine.configure({ parameters: CONNECTION_VALUES })
       await assertConnectionValues((statements) => server.run(statements))
       await server.engine.configure({ parameters: {} })
@@ -55,13 +56,29 @@ for (const series of ['8.0', '8.4', '9.7'])
         assert.match(await server.run(`SELECT @@GLOBAL.${name}`), /^utf8mb4/, name)
     })
 
+    it('is left out alone if it contradicts its collation, like an unknown time zone', async () => {
+      const refused = () => server.engine.report.refusedParameters?.map(({ name }) => name)
+      const valid = { collation_server: 'utf8mb4_bin', collation_connection: 'utf8mb4_bin', connect_timeout: '50' }
+      const invalid = { character_set_server: 'utf8', character_set_connection: 'latin1', time_zone: 'Mars/Olympus' }
+      for (const [name, value] of Object.entries(invalid)) {
+        await server.restartAs({ parameters: { ...valid, [name]: value } })
+        assert.equal(await server.run('SELECT @@collation_server, @@connect_timeout'), 'utf8mb4_bin\t50')
+        assert.deepEqual(refused(), [name])
+        await server.engine.configure({ parameters: valid })
+        assert.deepEqual(refused(), [])
+      }
+      await server.restartAs({ parameters: {} })
+    })
+
     it('is checked when a parameter names it', async () => {
       const check = (name: string, value: string) =>
         engineNamed('mysql').parameters.findInvalidValue(engineHome, series, new Map([[name, value]]))
       for (const [name, known, unknown] of [
         ['character_set_server', 'utf8', 'klingon'],
+        ['character_set_filesystem', 'utf8', 'klingon'],
         ['collation_server', 'utf8_bin', 'latin1_klingon_ci'],
         ['collation_connection', 'utf8_general_ci', 'klingon_ci'],
+        ['lc_time_names', 'de_DE', 'klingon'],
       ] as const)
         assert.deepEqual([await check(name, known), (await check(name, unknown))?.name], [undefined, name])
     })
@@ -73,5 +90,7 @@ for (const series of ['8.0', '8.4', '9.7'])
       assert.equal(await collation(), 'utf8mb3_general_ci')
       await server.engine.configure({ parameters: { character_set_server: 'utf8mb4' } })
       assert.equal(await collation(), 'utf8mb4_0900_ai_ci')
+      await server.restartAs({ parameters: { collation_server: 'utf8mb4_bin' } })
+      assert.equal(await collation(), 'utf8mb4_bin')
     })
   })

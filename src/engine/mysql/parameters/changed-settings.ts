@@ -1,16 +1,10 @@
 import { literal } from '../sql/quoting.ts'
 import { optionsFor, traitsOf } from '../versions/series-traits.ts'
-import { CHARACTER_SET, COLLATION } from './character-set.ts'
-import { CONNECTION_CHARACTER_SET, CONNECTION_COLLATION } from './connection-character-sets.ts'
+import { CHARACTER_SET } from './character-set.ts'
+import { hasOption, PAIRS } from './connection-character-sets.ts'
 import { READER_SETTINGS, type SettingsOptions, serverSettings } from './settings.ts'
 
 type Parameters = Readonly<Record<string, string>>
-
-/** Setting a character set resets its collation, and the reverse. */
-const PAIRS = [
-  [CHARACTER_SET, COLLATION],
-  [CONNECTION_CHARACTER_SET, CONNECTION_COLLATION],
-] as const
 
 const effective = (parameters: Parameters, options: SettingsOptions): ReadonlyMap<string, string> =>
   new Map([
@@ -19,9 +13,8 @@ const effective = (parameters: Parameters, options: SettingsOptions): ReadonlyMa
     ...Object.entries(options.isReader ? optionsFor(options.traits ?? traitsOf('8.0'), READER_SETTINGS) : {}),
   ])
 
-/** `DEFAULT` would leave `character_set_database` as it is. */
-const defaultOf = (name: string): string =>
-  name === 'character_set_database' ? `@@GLOBAL.${CHARACTER_SET}` : 'DEFAULT'
+/** The character sets of connections follow the server's. `DEFAULT` would be the one that the server has started with. */
+const defaultOf = (name: string): string => (hasOption(name) ? 'DEFAULT' : `@@GLOBAL.${CHARACTER_SET}`)
 
 const valueText = (name: string, value: string | undefined): string =>
   value === undefined ? defaultOf(name) : /^-?\d+(?:\.\d+)?$/.test(value) ? value : literal(value)

@@ -6,9 +6,11 @@ export const [CHARACTER_SET, COLLATION] = ['character_set_server', 'collation_se
 
 export const DEFAULT_CHARACTER_SET = 'utf8mb4'
 
+export const characterSetOf = (collation: string): string => collation.split('_')[0]!
+
 /** Adds the character set if it is missing. The server starts only with the one that its collation is named after. */
 export const withCharacterSet = (parameters: Parameters): Parameters => ({
-  [CHARACTER_SET]: parameters[COLLATION]?.split('_')[0] || DEFAULT_CHARACTER_SET,
+  [CHARACTER_SET]: characterSetOf(parameters[COLLATION] ?? '') || DEFAULT_CHARACTER_SET,
   ...parameters,
 })
 

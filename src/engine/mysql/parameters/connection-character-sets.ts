@@ -3,6 +3,7 @@
  * values. A client's handshake replaces them for its session, unless the server does not know the collation that it names.
  */
 import type { ParameterDefinition } from '../../interface/parameter-definition.ts'
+import { CHARACTER_SET, COLLATION } from './character-set.ts'
 
 type Parameters = Readonly<Record<string, string>>
 
@@ -10,6 +11,12 @@ type Parameters = Readonly<Record<string, string>>
 export const [CONNECTION_CHARACTER_SET, CONNECTION_COLLATION] = [
   'character_set_connection',
   'collation_connection',
+] as const
+
+/** Setting a character set resets its collation, and the reverse. */
+export const PAIRS = [
+  [CHARACTER_SET, COLLATION],
+  [CONNECTION_CHARACTER_SET, CONNECTION_COLLATION],
 ] as const
 
 /** The character sets in which the server can parse statements. All series have them. */
@@ -41,7 +48,7 @@ export const CONNECTION_PARAMETERS: readonly ParameterDefinition[] = [
   definition(CONNECTION_COLLATION, 'The collation of literals.', null),
 ]
 
-const hasOption = (name: string): boolean => !CONNECTION_PARAMETERS.some((each) => each.name === name)
+export const hasOption = (name: string): boolean => !CONNECTION_PARAMETERS.some((each) => each.name === name)
 
 /** Returns the parameters that an option file can have. */
 export const withOptions = (parameters: Parameters): Parameters =>

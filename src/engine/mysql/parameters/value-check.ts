@@ -10,12 +10,16 @@ import { CONNECTION_COLLATION, withOptions } from './connection-character-sets.t
 const CHECK_DEADLINE_MS = 30_000
 
 /** The errors for these do not name the option, so each is checked by itself. */
-const NAMES_OF_CHARACTER_SETS = [
+const NAMES = [
   [CHARACTER_SET, 'character set'],
+  ['character_set_filesystem', 'character set'],
   [COLLATION, 'collation'],
   [CONNECTION_COLLATION, 'collation'],
+  ['lc_messages', 'locale'],
+  ['lc_time_names', 'locale'],
 ] as const
-const UNKNOWN_NAME = /Unknown (?:collation|character set)|is not a compiled character set/
+const OPTION_FOR = { 'character set': CHARACTER_SET, collation: COLLATION, locale: 'lc_messages' }
+const UNKNOWN_NAME = /Unknown (?:collation|character set|locale)|is not a compiled character set/
 
 /** @param errors what `mysqld --validate-config` reports: `Error while setting value 'abc' to 'binlog_format'` */
 export function findRejected(errors: string, names: readonly string[]): InvalidValue | undefined {
@@ -46,11 +50,10 @@ export async function checkValues(
   installation: MysqlInstallation,
   values: ReadonlyMap<string, string>,
 ): Promise<InvalidValue | undefined> {
-  for (const [name, what] of NAMES_OF_CHARACTER_SETS) {
+  for (const [name, what] of NAMES) {
     const value = values.get(name)
     if (value === undefined) continue
-    const option = what === 'collation' ? COLLATION : CHARACTER_SET
-    if (UNKNOWN_NAME.test(await errorsOf(installation, withCharacterSet({ [option]: value }))))
+    if (UNKNOWN_NAME.test(await errorsOf(installation, withCharacterSet({ [OPTION_FOR[what]]: value }))))
       return { name, reason: `the server has no ${what} ${value}` }
   }
   const options = withOptions(Object.fromEntries(values))

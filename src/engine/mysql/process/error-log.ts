@@ -8,6 +8,8 @@ const SIGNAL_LINE = /^(\S+?)Z? UTC - (mysqld got signal \d+)/
 const OF_STATEMENTS = /^(?:Event Scheduler:|(?:Replica|Slave)(?::| SQL| I\/O)|Error running query)/
 /** MySQL 5.7 logs these when it repairs its grant tables after a crash. */
 const OF_REPAIRS = /is marked as crashed and should be repaired$|^\d+ clients? (?:is|are) using or ha/
+/** A server starts without its list of cached pages. */
+const OF_WARM_UP = /^(?:InnoDB: )?Cannot open '.*\/ib_buffer_pool' for reading/
 /** A server that has run this long after an error has exited for another reason. It may shut down or dump core first. */
 const CAUSE_AGE_MS_MAX = 300_000
 /** Generic errors, which follow the one that says why. */
@@ -22,9 +24,8 @@ export function findReason(lines: readonly string[], sinceMs: number): string | 
   const since = new Date(sinceMs).toISOString()
   const errors = lines.flatMap((line) => {
     const [, time = '', text = ''] = ERROR_LINE.exec(line) ?? []
-    return time.slice(0, since.length - 1) >= since.slice(0, -1) && !OF_STATEMENTS.test(text) && !OF_REPAIRS.test(text)
-      ? [text]
-      : []
+    const isHarmless = [OF_STATEMENTS, OF_REPAIRS, OF_WARM_UP].some((pattern) => pattern.test(text))
+    return time.slice(0, since.length - 1) >= since.slice(0, -1) && !isHarmless ? [text] : []
   })
   const error = errors.find((text) => !GENERIC.test(text)) ?? errors[0]
   if (error !== undefined) return error
