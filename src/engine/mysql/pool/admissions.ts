@@ -116,7 +116,13 @@ export class Admissions {
   admit(connector: Connector): Promise<Admission> {
     const { client, request, credential, passwords } = connector
     if (client.mode === 'forward') return this.#verifyOnReader(connector)
-    const login = [request.user, request.database, request.characterSet, request.capabilities & PASSED_CAPABILITIES]
+    const login = [
+      request.user,
+      request.database,
+      request.characterSet,
+      request.isChangeOfUser,
+      request.capabilities & PASSED_CAPABILITIES,
+    ]
     const key = JSON.stringify([
       login,
       credential.is,

@@ -1,5 +1,6 @@
 /** Reads the stale parts of a session's state from its connection. */
 import type { Consistency } from '../../interface/pool-protocol.ts'
+import { characterSetOf } from '../parameters/character-set.ts'
 import { hexLiteral } from '../sql/quoting.ts'
 import { COMMAND, collationIdOf, commandPacket, isUnsigned, readColumn } from '../wire/messages.ts'
 import { readResultEnd } from '../wire/result-end.ts'
@@ -30,8 +31,6 @@ const NOT_REPLAYED = new Map([
   ['optimizer_trace', /enabled=off/],
   ...['rand_seed1', 'rand_seed2', 'pseudo_thread_id', 'collation_database'].map((name) => [name, /^$/] as const),
 ])
-
-const characterSetOf = (collation: string): string => collation.split('_')[0]!
 
 function variableLiteral(text: string | null, column: Buffer, collation: string): string {
   const { type } = readColumn(column, 'latin1')

@@ -123,12 +123,10 @@ export class Connector {
   }
 
   async #logIn(socket: Socket, target: ServerTarget, password: string): Promise<OpenedConnection> {
-    const { user, characterSet } = this.request
+    const { user, characterSet, isChangeOfUser } = this.request
     const greeting = await receiveGreeting(socket)
     const capabilities = POOL_CAPABILITIES | (this.request.capabilities & PASSED_CAPABILITIES)
-    // `COM_CHANGE_USER` has two bytes for the collation, but a login only one.
-    const fitsLogin = characterSet < 256
-    const payload = encodeLogin(user, { capabilities, ...(fitsLogin && { characterSet }) })
+    const payload = encodeLogin(user, { capabilities, ...(characterSet < 256 && { characterSet }) })
     socket.write(packet(1, tlsRequestOf(payload)))
     const secure = target.startTls(socket).on('error', () => {})
     const result = await logInWith(secure, { sequence: 2, payload }, password, readGreeting(greeting)!.scramble, () =>
@@ -136,8 +134,8 @@ export class Connector {
     )
     if (result[0] === ERROR) throw new ClientError(result)
     const server = new MysqlConnection(secure, target, capabilities)
-    // An unknown id is ignored, as in a login.
-    if (!fitsLogin) await server.run([`SET ${LOGIN_CHARACTER_SETS.map((name) => `${name} = ${characterSet}`)}`])
+    // `COM_CHANGE_USER` has two bytes for the collation, and no `init_connect` replaces it. An unknown id is ignored, as in a login.
+    if (isChangeOfUser) await server.run([`SET ${LOGIN_CHARACTER_SETS.map((name) => `${name} = ${characterSet}`)}`])
     // The greeting of a paused cluster has another id.
     const facts = await server.query(
       selectBytes(

@@ -1,5 +1,6 @@
 /** Follows the results of a client's command, and updates its session's state from them and from the statements. No I/O. */
 
+import { characterSetOf } from '../parameters/character-set.ts'
 import { STATUS } from '../wire/messages.ts'
 import { type ResultEnd, type StateChange, TRACK } from '../wire/result-end.ts'
 import { countAfter } from './found-rows.ts'
@@ -322,7 +323,8 @@ export class CommandTracker {
     const state = this.#state
     const source = variable === undefined ? literal : this.#textIn(variableTarget(variable))
     const analysis = source === undefined ? analysisOf(OPAQUE) : analyze(source, state.quotingOf(source))
-    const text = state.hasStaleContext || !isAscii(name) ? undefined : source
+    // The server converts a literal to utf8mb3, which a replay from a variable would not.
+    const text = state.hasStaleContext || !isAscii(`${name}${literal ?? ''}`) ? undefined : source
     const statement = { text, analysis, context: state.context }
     state.setNamed(name, statement)
     // The server has the original text, so one with substitutions is prepared again when it is used.
@@ -333,6 +335,8 @@ export class CommandTracker {
     const state = this.#state
     const { text, literal = '' } = state.values.get(target) ?? {}
     if (!text || state.staleValues.has(target) || state.programUses !== undefined) return undefined
-    return literal.startsWith(`_${state.setting('character_set_client')} `) || /^[\t-~]*$/.test(text) ? text : undefined
+    // The server converts the text to the connection's character set, and parses it in the client's.
+    const characterSets = [state.setting('character_set_client'), characterSetOf(state.setting('collation_connection'))]
+    return characterSets.every((each) => literal.startsWith(`_${each} `)) || /^[\t-~]*$/.test(text) ? text : undefined
   }
 }

@@ -149,6 +149,7 @@ export interface LoginRequest {
   readonly database: string
   readonly plugin: string
   readonly response: Buffer
+  readonly isChangeOfUser?: true
 }
 
 /** Reads a string that ends with a zero or with the payload, as clients omit trailing fields. */
@@ -188,6 +189,7 @@ export function readChangeUser(command: Buffer, previous: LoginRequest): LoginRe
     database: trailingString(command, databaseAt),
     plugin: previous.capabilities & CAPABILITY.pluginAuth ? trailingString(command, restAt + 2) : NATIVE_PLUGIN,
     response: Buffer.from(command.subarray(responseAt, databaseAt)),
+    isChangeOfUser: true,
   }
 }
 

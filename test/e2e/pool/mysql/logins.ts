@@ -144,6 +144,16 @@ export function loginTests(servers: Servers): void {
     }
   })
 
+  it('changes to a collation whatever init_connect sets', async (t) => {
+    await servers.admin("SET GLOBAL init_connect = 'SET NAMES latin1'")
+    t.after(() => servers.admin("SET GLOBAL init_connect = ''"))
+    const client = await servers.connect({ ...tls(), charset: 'utf8mb4_bin' })
+    assert.equal(await scalar(client, 'SELECT @@collation_connection'), 'latin1_swedish_ci')
+    await client.changeUser({ charset: 'utf8mb4_bin' })
+    assert.equal(await scalar(client, 'SELECT @@collation_connection'), 'utf8mb4_bin')
+    assert.equal(await scalar(client, "SELECT CHAR_LENGTH('é😀')"), 2)
+  })
+
   it('changes to a collation whose id does not fit into a login', async () => {
     const facts = "SELECT CONCAT_WS(' ', @@collation_connection, 'a' = 'A')"
     for (const route of ['read-write', 'forward'] as const) {

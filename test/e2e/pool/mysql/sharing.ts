@@ -48,6 +48,21 @@ export function sharingTests(servers: Servers): void {
     assert.equal(await scalar(a, 'SELECT CONCAT(@@wait_timeout, @@transaction_isolation)'), '2147483READ-COMMITTED')
   })
 
+  it('keeps the meaning of a text that the server converts for PREPARE', async () => {
+    for (const statements of [
+      [`PREPARE p FROM "SELECT HEX('😀')"`],
+      ['SET NAMES latin1', `PREPARE p FROM "SELECT HEX('é')"`],
+      [`SET @q = "SELECT HEX('é')"`, 'SET character_set_connection = latin1', 'PREPARE p FROM @q'],
+    ]) {
+      const [client, other] = [await servers.connect(), await servers.connect()]
+      for (const statement of statements) await client.query(statement)
+      const first = await scalar(client, 'EXECUTE p')
+      if ((await servers.pinned()) === 0) await other.query('DO 1')
+      assert.equal(await scalar(client, 'EXECUTE p'), first, `${statements}`)
+      await client.query('DROP PREPARE p')
+    }
+  })
+
   it('logs each pin with its cause, and ends it with the cause', async () => {
     const client = await servers.connect({ multipleStatements: true })
     for (const [cause, begin, end] of PINS) {
