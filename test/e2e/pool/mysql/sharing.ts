@@ -59,7 +59,7 @@ export function sharingTests(servers: Servers): void {
       const first = await scalar(client, 'EXECUTE p')
       if ((await servers.pinned()) === 0) await other.query('DO 1')
       assert.equal(await scalar(client, 'EXECUTE p'), first, `${statements}`)
-      await client.query('DROP PREPARE p')
+      await client.end()
     }
   })
 
