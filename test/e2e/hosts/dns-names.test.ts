@@ -1,9 +1,10 @@
 // e2e: if-time, alone
 /** Hosts that advertise DNS names. Their hosts files stand for DNS. `kubernetes.test.ts` has a real name server. */
 import assert from 'node:assert/strict'
-import { cpSync, readFileSync, writeFileSync } from 'node:fs'
+import { cpSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { it } from 'node:test'
+import { peerFiles } from '../../../src/host/peers/membership.ts'
 import { until } from '../../support/harness/waiting.ts'
 import { startLedger } from '../../support/hosts/hosts-ledger.ts'
 import { HostsRegion, isComplete, SETTLE_MS_MAX } from '../../support/hosts/hosts-region.ts'
@@ -32,7 +33,12 @@ it('hosts with DNS names follow a new address, and admit no copy', { skip: await
   await third.borealis('host', 'join', token, '--address', 'three.test', '--memory-mib', '256')
   await first.statusWhen('the region is complete', isComplete)
 
-  cpSync(join(third.home.root, 'region/peers'), join(spare.home.root, 'region/peers'), { recursive: true })
+  const [original, copy] = [third, spare].map(({ home }) => join(home.root, 'region/peers'))
+  cpSync(original, copy, { recursive: true })
+  // Otherwise the copy counts as a restored snapshot after two seconds, and is rejected for that.
+  const generations = (peers: string): string => peerFiles({ peers }).generations
+  rmSync(generations(copy), { force: true })
+  symlinkSync(generations(original), generations(copy))
   await assert.rejects(
     spare.up(),
     /whose address three\.test resolves to 10\.66\.0\.3, which is not an address of this host/,
