@@ -173,7 +173,10 @@ describe('network isolation on two hosts', { skip: await hostsProblem() }, () =>
   })
 
   it('is incomplete with a host of an earlier version', { skip: historyProblem(RELEASE) }, async () => {
+    // A host's network has no route to npm's registry.
+    visit?.[Symbol.dispose]()
     using released = checkOut(RELEASE)
+    visit = first.machine.namespace.visit()
     // That release has neither fixed ports nor presets.
     await first.borealis('port', 'remove', `${FIXED_PORT}`)
     await first.borealis('failure-detection', 'dedicated')
