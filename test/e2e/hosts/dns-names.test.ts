@@ -33,7 +33,7 @@ it('hosts with DNS names follow a new address, and admit no copy', { skip: await
   await third.borealis('host', 'join', token, '--address', 'three.test', '--memory-mib', '256')
   await first.statusWhen('the region is complete', isComplete)
 
-  const [original, copy] = [third, spare].map(({ home }) => join(home.root, 'region/peers'))
+  const [original, copy] = [join(third.home.root, 'region/peers'), join(spare.home.root, 'region/peers')]
   cpSync(original, copy, { recursive: true })
   // Otherwise the copy counts as a restored snapshot after two seconds, and is rejected for that.
   const generations = (peers: string): string => peerFiles({ peers }).generations
