@@ -1,11 +1,15 @@
 // e2e: if-time
 /** `node test/e2e/storage/power-cuts/run-cuts.ts --cuts N` tests more power cuts. */
 import assert from 'node:assert/strict'
-import { rmSync } from 'node:fs'
+import { execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempDisposableSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { after, before, describe, it } from 'node:test'
 import { Random } from '../../../sim/random.ts'
 import type { DiskRecording } from '../../support/faults/disk-recording.ts'
-import { whyNoLoopDevice } from '../../support/faults/served-disk.ts'
+import { ServedDisk, whyNoLoopDevice } from '../../support/faults/served-disk.ts'
 import { whyNoMount } from '../../support/filesystem/fuse-mounts.ts'
 import { printedSeed } from '../../support/harness/waiting.ts'
 import { type RecordedRegion, recordRegion } from './power-cuts/recorded-region.ts'
@@ -31,4 +35,15 @@ describe('a region after a power cut', { skip }, () => {
       assert.deepEqual(problems, [], JSON.stringify(cut))
     }
   })
+})
+
+it('a detached disk is not in use in another mount namespace', { skip }, async () => {
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'borealis-cuts-'))
+  await using disk = await ServedDisk.start(folder.path, 64 * 2 ** 20, 'record')
+  disk.format('ext4')
+  disk.mount('ext4')
+  using other = spawn('unshare', ['--mount', 'sh', '-c', 'echo started; exec cat'])
+  await once(other.stdout, 'data')
+  await disk.detach()
+  assert(!execFileSync('losetup', ['--list'], { encoding: 'utf8' }).includes(folder.path))
 })

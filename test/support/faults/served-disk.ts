@@ -1,7 +1,7 @@
 /** A disk whose image is served by `disk-server.ts`, attached as a loop device with direct I/O, and mounted. */
 import { type ChildProcess, execFileSync, fork } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync } from 'node:fs'
+import { mkdirSync, rmdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { unmountHere } from '../../../src/fuse/real-mount.ts'
 import { endWithUs, whenWeEnd } from '../harness/child-processes.ts'
@@ -104,7 +104,7 @@ export class ServedDisk implements AsyncDisposable {
     this.#device = undefined
   }
 
-  /** A process that has ended may still be closing its files. */
+  /** Returns when the file system can no longer write. A process that has ended may still be closing its files. */
   async detach(): Promise<void> {
     await until('the disk is not in use', () => {
       try {
@@ -115,6 +115,10 @@ export class ServedDisk implements AsyncDisposable {
         return false
       }
     })
+    // Each new mount namespace got a copy of the mount, which ends only with its mount point.
+    rmdirSync(this.path)
+    mkdirSync(this.path)
+    await until('the loop device is free', () => run('losetup', '--associated', join(this.#served, IMAGE_NAME)) === '')
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
