@@ -8,12 +8,12 @@ import { it } from 'node:test'
 import mysql from 'mysql2/promise'
 import pg from 'pg'
 import { engineNamed } from '../../../src/engine/engines.ts'
-import { installMysql } from '../../../src/engine/mysql/installation/installation.ts'
 import { selectVersion } from '../../../src/engine/mysql/versions/versions.ts'
 import { resolveUpgrade } from '../../../src/engine/versions/version-names.ts'
 import { startClusterWith } from '../../../src/testing/test-cluster.ts'
 import { Ledger } from '../../robustness/ledger.ts'
 import { CREATE_ORDERS, ORDERS, UPGRADES } from '../../support/blue-green/deployed-cluster.ts'
+import { mysqlWithPlugins } from '../../support/engines/mysql-with-plugins.ts'
 import { engineHome, installed } from '../../support/engines/postgres-instance.ts'
 import { succeeds } from '../../support/global/paired-regions.ts'
 import { pause } from '../../support/harness/waiting.ts'
@@ -55,9 +55,7 @@ for (const driver of DRIVERS)
       ...(engine === 'postgres' ? ['17.12'] : []),
       resolveUpgrade(kind, { name: build, build }, to)?.build,
     ]) {
-      const { folder } = await (engine === 'mysql'
-        ? installMysql(engineHome, selectVersion(version).name, undefined)
-        : installed(version))
+      const { folder } = await (engine === 'mysql' ? mysqlWithPlugins(selectVersion(version).name) : installed(version))
       const link = join(home.root, 'engines', basename(folder))
       if (!existsSync(link)) symlinkSync(folder, link)
     }
